@@ -305,11 +305,23 @@ public final class Choice {
             }
             all.add(heard);
         }
-        List<Heard> newest = covering(view, all, all).stream()
-                .filter(heard -> mayBe(view, heard, sealing)
-                        && heard.received().covers(group.positionKind().parse(group.floor())))
-                .toList();
+        List<Heard> most = covering(view, all, all);
+        List<Heard> newest = (most.isEmpty() ? holdingWhatWasAcknowledged(view, all) : most)
+                .stream()
+                        .filter(heard -> mayBe(view, heard, sealing)
+                                && heard.received().covers(group.positionKind().parse(group.floor())))
+                        .toList();
         return newest.isEmpty() ? null : Preference.best(view, newest);
+    }
+
+    /** Where histories have parted: an old primary may hold commits that nobody acknowledged, beside what its successor wrote. */
+    private static List<Heard> holdingWhatWasAcknowledged(View view, List<Heard> all) {
+        Group group = view.adopted();
+        return all.stream()
+                .filter(heard -> group.member(heard.sighting().member()).standing() == Standing.FOLLOWING)
+                .filter(heard ->
+                        all.stream().allMatch(other -> heard.received().covers(group.acknowledged(other.received()))))
+                .toList();
     }
 
     /** Followers that can't be reached may hold what a restart took from one that can, and would be overwritten by it. */

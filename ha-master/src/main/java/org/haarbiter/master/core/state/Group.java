@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.state;
 
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -117,9 +118,14 @@ public record Group(
 
     /** The members that may acknowledge the primary's commits, in the order of their names. */
     public List<Member> followers() {
-        return members.values().stream()
-                .filter(m -> m.standing() == Standing.FOLLOWING && !m.name().equals(primary))
-                .toList();
+        // Several rules ask this at each heartbeat, and a stream costs more than the work.
+        List<Member> followers = new ArrayList<>(members.size());
+        for (Member member : members.values()) {
+            if (member.standing() == Standing.FOLLOWING && !member.name().equals(primary)) {
+                followers.add(member);
+            }
+        }
+        return followers;
     }
 
     /** The members that the read name leads to: those that are well and to which no class is pinned; the primary where there is none. */
@@ -346,6 +352,14 @@ public record Group(
     /** What of a member's history clients can have been promised. */
     public Position promised(Position held) {
         return lineage.known() ? held.promisedBy(lineage.writers(), positionKind.parse(floor)) : held;
+    }
+
+    /**
+     * What of a member's history can have been acknowledged, where the group is {@link #losslessByAcknowledgements}. Each choice proved that
+     * {@link #floor} has what earlier primaries acknowledged, or a person accepted the loss. So only the newest one's writes count beyond it.
+     */
+    public Position acknowledged(Position held) {
+        return lineage.known() ? held.promisedBy(lineage.newestWriter(), positionKind.parse(floor)) : held;
     }
 
     Group withSwitches(Switches newSwitches) {

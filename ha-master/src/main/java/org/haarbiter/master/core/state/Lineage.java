@@ -44,7 +44,12 @@ public record Lineage(List<String> writers, String opened, SortedSet<String> par
 
     /** The newest writer is known to take writes: nobody else has since it was chosen. */
     Lineage openedBy(String member) {
-        return new Lineage(writers.subList(Math.max(0, writers.size() - 1), writers.size()), member, parted);
+        return new Lineage(newestWriter(), member, parted);
+    }
+
+    /** The last of {@link #writers}, where there is one. */
+    List<String> newestWriter() {
+        return writers.subList(Math.max(0, writers.size() - 1), writers.size());
     }
 
     /** Another server may take writes from here on. */
