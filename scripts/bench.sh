@@ -146,7 +146,7 @@ case $command in
     need_build_tools
     build
     # shellcheck disable=SC2034
-    java_flags="-Xmx1g -XX:+UseParallelGC"
+    java_flags="-Xmx1g -Xmn64m -XX:+UseParallelGC -XX:+UseTransparentHugePages"
     run_java org.haarbiter.sim.Simulate "$@"
     ;;
   fuzz)

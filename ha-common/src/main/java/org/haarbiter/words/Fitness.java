@@ -61,9 +61,11 @@ public record Fitness(
 
     /** The same with the names in the commands that it tells of. */
     public Fitness named(String group, String member) {
-        return withObstacles(obstacles.stream()
-                .map(sentence -> sentence.replace(NAMES, group + " " + member))
-                .toList());
+        return obstacles.isEmpty()
+                ? this
+                : withObstacles(obstacles.stream()
+                        .map(sentence -> sentence.replace(NAMES, group + " " + member))
+                        .toList());
     }
 
     /** The same with other members that can't be followed from here. */

@@ -12,7 +12,6 @@ import java.util.regex.Pattern;
  * {@code uuid:1-5:7:tag:1-3,uuid:9}, with white space and line ends allowed where the server puts them.
  */
 public final class GtidSet implements Position {
-    private static final Pattern UUID = Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
     private static final int UUID_LENGTH = 36;
     private static final Pattern TAG = Pattern.compile("[a-z_][a-z0-9_]{0,31}");
 
@@ -34,7 +33,7 @@ public final class GtidSet implements Position {
                 continue;
             }
             String[] fields = trimmed.toLowerCase(java.util.Locale.ROOT).split(":", -1);
-            if (!UUID.matcher(fields[0]).matches() || fields.length < 2) {
+            if (!isUuid(fields[0]) || fields.length < 2) {
                 throw new IllegalArgumentException("GTID set: '" + trimmed
                         + "' (must be UUID:FIRST-LAST, e.g. 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5)");
             }
@@ -54,6 +53,21 @@ public final class GtidSet implements Position {
         return new GtidSet(sources);
     }
 
+    /** In lower case. Each heartbeat has several, so this is no regular expression. */
+    private static boolean isUuid(String text) {
+        if (text.length() != UUID_LENGTH) {
+            return false;
+        }
+        for (int i = 0; i < UUID_LENGTH; i++) {
+            char c = text.charAt(i);
+            boolean dash = i == 8 || i == 13 || i == 18 || i == 23;
+            if (dash ? c != '-' : (c < '0' || c > '9') && (c < 'a' || c > 'f')) {
+                return false;
+            }
+        }
+        return true;
+    }
+
     private static Range range(String field, String whole) {
         int dash = field.indexOf('-');
         try {
@@ -70,6 +84,9 @@ public final class GtidSet implements Position {
     }
 
     private static List<Range> normal(List<Range> ranges) {
+        if (ranges.size() == 1) {
+            return List.copyOf(ranges);
+        }
         List<Range> sorted = new ArrayList<>(ranges);
         sorted.sort(java.util.Comparator.comparingLong(Range::first));
         List<Range> merged = new ArrayList<>();
@@ -127,7 +144,7 @@ public final class GtidSet implements Position {
         TreeMap<String, List<Range>> foreign = new TreeMap<>(rest.sources);
         for (String writer : writers) {
             String uuid = writer.toLowerCase(java.util.Locale.ROOT);
-            if (!UUID.matcher(uuid).matches()) {
+            if (!isUuid(uuid)) {
                 return this;
             }
             // The key of a tagged source begins with its UUID.

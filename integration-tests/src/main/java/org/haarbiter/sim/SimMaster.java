@@ -444,27 +444,22 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    private static String key(SimAgent agent) {
-        return agent.server.group.name + "/" + agent.server.name;
-    }
-
-    /** Whether it may have said lately that it doesn't hear a member. */
-    boolean mayMiss(String group, String member) {
+    /** Whether it may have said lately that it doesn't hear a member. No two groups have a member of the same name. */
+    boolean mayMiss(String member) {
         long now = clock();
-        String key = group + "/" + member;
         return !up()
                 || frozen()
-                || now - lastHeard.getOrDefault(key, Long.MIN_VALUE / 2) >= GAP
-                || now - gapEnded.getOrDefault(key, Long.MIN_VALUE / 2) < LATELY;
+                || now - lastHeard.getOrDefault(member, Long.MIN_VALUE / 2) >= GAP
+                || now - gapEnded.getOrDefault(member, Long.MIN_VALUE / 2) < LATELY;
     }
 
     void heard(SimAgent agent, Heartbeat heartbeat) {
         long now = clock();
         // An agent that hasn't reached its server yet has nothing to say of it.
         if (heartbeat.sighting().reached()) {
-            Long before = lastHeard.put(key(agent), now);
+            Long before = lastHeard.put(agent.server.name, now);
             if (before == null || now - before >= GAP) {
-                gapEnded.put(key(agent), now);
+                gapEnded.put(agent.server.name, now);
             }
         }
         if (answering.heard(heartbeat, now, agent) != null) {

@@ -1,9 +1,10 @@
 package org.haarbiter.sim;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
-import java.util.TreeSet;
 
 /** Links between hosts, each direction of its own: delay, loss, cuts. */
 final class SimNetwork {
@@ -25,13 +26,16 @@ final class SimNetwork {
         boolean cut;
         boolean resets;
         long slowNanos;
+        Stream connection = new Stream();
         final List<Stalled> stalled = new ArrayList<>();
     }
 
     private final Timeline timeline;
     private final Chance chance;
     private final TreeMap<String, Link> links = new TreeMap<>();
-    private final TreeSet<String> cuts = new TreeSet<>();
+
+    /** The same, to find one quickly. Nothing goes through these in order. */
+    private final Map<String, Map<String, Link>> byEnds = new HashMap<>();
 
     SimNetwork(Timeline timeline, Chance chance) {
         this.timeline = timeline;
@@ -39,11 +43,12 @@ final class SimNetwork {
     }
 
     private Link link(String from, String to) {
-        return links.computeIfAbsent(from + ">" + to, k -> new Link());
+        return byEnds.computeIfAbsent(from, f -> new HashMap<>())
+                .computeIfAbsent(to, t -> links.computeIfAbsent(from + ">" + t, k -> new Link()));
     }
 
     boolean cut(String from, String to) {
-        return !cuts.isEmpty() && cuts.contains(from + ">" + to);
+        return link(from, to).cut;
     }
 
     /** @param resets connections are reset; otherwise what they carry waits for the link to heal */
@@ -54,7 +59,6 @@ final class SimNetwork {
         Link link = link(from, to);
         link.cut = true;
         link.resets = resets;
-        cuts.add(from + ">" + to);
     }
 
     void slow(String from, String to, long nanos) {
@@ -63,12 +67,10 @@ final class SimNetwork {
 
     void heal() {
         links.values().forEach(this::heal);
-        cuts.clear();
     }
 
     void heal(String from, String to) {
         heal(link(from, to));
-        cuts.remove(from + ">" + to);
     }
 
     private void heal(Link link) {
@@ -101,6 +103,15 @@ final class SimNetwork {
         if (chance.below(300) == 0) {
             timeline.after(delay(link) + chance.millis(0, 100), delivery);
         }
+    }
+
+    /** A message on the one connection between two hosts, which is made again where it broke and the link is whole. */
+    void connected(String from, String to, Runnable delivery) {
+        Link link = link(from, to);
+        if (link.connection.broken && !link.cut) {
+            link.connection = new Stream();
+        }
+        stream(from, to, link.connection, delivery);
     }
 
     void stream(String from, String to, Stream stream, Runnable delivery) {

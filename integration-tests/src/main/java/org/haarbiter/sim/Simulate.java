@@ -7,6 +7,11 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Runs seeds from the command line: {@code --seeds N [--from S]}, or {@code --seed S [--verbose]}. */
 public final class Simulate {
+    private static final int TOLD_IN_FULL = 5;
+
+    /** A long run says how far it is after each so many seeds. */
+    private static final int PROGRESS = 5_000;
+
     private Simulate() {}
 
     /** Exit code 1 where a seed failed, 2 where the arguments are wrong. */
@@ -63,8 +68,15 @@ public final class Simulate {
                             Simulation.Result result = Simulation.run(seed);
                             synchronized (counts) {
                                 result.counts().forEach((name, count) -> counts.merge(name, count, Long::sum));
-                                if (result.invariant() != null && failures.incrementAndGet() <= 5) {
-                                    report(result, out);
+                                if (result.invariant() != null) {
+                                    if (failures.incrementAndGet() <= TOLD_IN_FULL) {
+                                        report(result, out);
+                                    } else {
+                                        out.println("---- seed " + seed + " failed: " + result.invariant());
+                                    }
+                                }
+                                if (seed > from && (seed - from) % PROGRESS == 0) {
+                                    out.println((seed - from) + " of " + seeds + " seeds, " + failures + " failed");
                                 }
                             }
                             seed = next.getAndIncrement();

@@ -228,7 +228,7 @@ final class Truth {
         world.count("silence-of-many-believed");
         String own = world.sites.getOrDefault(leader.name, "");
         for (SimMaster master : world.masters) {
-            if (!own.equals(world.sites.get(master.name)) && master.mayMiss(group, about.primary())) {
+            if (!own.equals(world.sites.get(master.name)) && master.mayMiss(about.primary())) {
                 return;
             }
         }

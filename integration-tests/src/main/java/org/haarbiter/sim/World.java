@@ -59,7 +59,6 @@ final class World {
     final List<SimGroup> groups = new ArrayList<>();
     final TreeMap<String, Long> counts = new TreeMap<>();
     final TreeMap<String, String> sites = new TreeMap<>();
-    private final TreeMap<String, SimNetwork.Stream> streams = new TreeMap<>();
     private final Chance recovery;
     long writes;
     boolean calm;
@@ -147,24 +146,13 @@ final class World {
         counts.merge(what, 1L, Long::sum);
     }
 
-    private SimNetwork.Stream stream(String from, String to) {
-        String key = from + ">" + to;
-        SimNetwork.Stream present = streams.get(key);
-        if (present == null || (present.broken && !network.cut(from, to))) {
-            present = new SimNetwork.Stream();
-            streams.put(key, present);
-        }
-        return present;
-    }
-
     void heartbeat(SimAgent agent, List<SimMaster> receivers, Heartbeat heartbeat) {
         for (SimMaster master : receivers) {
             int life = master.life();
             String from = agent.server.name;
-            network.stream(
+            network.connected(
                     from,
                     master.name,
-                    stream(from, master.name),
                     () -> master.arrive(life, () -> {
                         master.heard(agent, heartbeat);
                     }));
@@ -173,7 +161,7 @@ final class World {
 
     void answer(SimMaster master, SimAgent agent, Answer answer) {
         String to = agent.server.name;
-        network.stream(master.name, to, stream(master.name, to), () -> {
+        network.connected(master.name, to, () -> {
             int life = agent.life();
             agent.arrive(life, () -> agent.answered(master, answer));
         });
@@ -183,17 +171,12 @@ final class World {
     void request(SimAgent from, SimAgent to, PeerRequest request) {
         String asking = from.server.name;
         String asked = to.server.name;
-        network.stream(
+        network.connected(
                 asking,
                 asked,
-                stream(asking, asked),
                 () -> to.arrive(to.life(), () -> {
                     PeerAnswer answer = to.asked(request);
-                    network.stream(
-                            asked,
-                            asking,
-                            stream(asked, asking),
-                            () -> from.arrive(from.life(), () -> from.peerAnswered(answer)));
+                    network.connected(asked, asking, () -> from.arrive(from.life(), () -> from.peerAnswered(answer)));
                 }));
     }
 
