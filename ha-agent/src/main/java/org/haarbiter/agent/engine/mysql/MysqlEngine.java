@@ -388,6 +388,7 @@ public final class MysqlEngine extends SqlEngine {
             if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
                 throw e;
             }
+            cuttingReaders(e);
         }
         attempt(
                 "cutting readers, of whom one may hold up replication",
