@@ -39,7 +39,7 @@ launch() {
   if [ -n "${HA_ARBITER_ARCHIVE_TO:-}" ]; then
     flags+=("-XX:ArchiveClassesAtExit=$HA_ARBITER_ARCHIVE_TO" -Xlog:cds=error -Xlog:cds+dynamic=error)
   elif [ "$archive" -nt "$jar" ]; then
-    flags+=("-XX:SharedArchiveFile=$archive" -Xlog:cds=error)
+    flags+=("-XX:SharedArchiveFile=$archive" -Xlog:cds=error -Xlog:cds+dynamic=error)
   fi
   local priority=()
   if [ -n "${niceness:-}" ] && [ "$(nice -n "$niceness" nice 2>/dev/null)" = "$niceness" ]; then
