@@ -41,6 +41,7 @@
     <package.architecture>all</package.architecture>
     <!-- Further files of scripts and conf: patterns. -->
     <package.tool>none</package.tool>
+    <package.second-tool>none</package.second-tool>
     <package.samples>none</package.samples>
     <package.more-samples>none</package.more-samples>
     <package.tree>${project.build.directory}/${package.name}-${package.version}/${package.name}-${package.version}</package.tree>

@@ -12,6 +12,7 @@
     <!-- The native library of its log's store. -->
     <package.architecture>amd64</package.architecture>
     <package.tool>archive-classes.sh</package.tool>
+    <package.second-tool>make-certs.sh</package.second-tool>
     <package.samples>prometheus/*.yml</package.samples>
     <package.more-samples>grafana/*.json</package.more-samples>
   </properties>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the archives of classes with which masters, agents and hactl start faster: scripts/archive-classes.sh [FILE]
-# Two of three masters elect a leader on loopback, in a directory of their own, and the first leaves its classes in FILE, or
+# Two of three masters elect a leader on loopback, in a directory and with certificates of their own. The first leaves its classes in FILE, or
 # else where the ha-master beside this script looks for them. Without FILE, those of an agent and of hactl are made as well, where
 # they are beside this script. To be made again after each build and for each other JVM; an archive older than the build isn't used.
 # demo.sh and bench.sh make them themselves when they build, the Debian packages when they are configured.
@@ -39,6 +39,13 @@ find_program ha-master
 archive=${1:-$archive}
 limit_seconds=60
 
+# Other users of this host reach loopback. Without TLS one of them could be the third master, or give commands.
+certs=$work/certs
+for what in ca "master m1 127.0.0.1" "master m2 127.0.0.1" "person viewer"; do
+  # shellcheck disable=SC2086
+  "$scripts/make-certs.sh" --dir "$certs" --days 1 --cluster archive-of-classes $what >/dev/null
+done
+
 # await PATTERN FILE...: 0 once one of the files has it, 1 where a master ended before, or the time is up.
 await() {
   local pattern=$1 until=$((SECONDS + limit_seconds)) master
@@ -55,7 +62,7 @@ await() {
 # elect: starts both; 1 where a port was taken, or no one came to lead.
 elect() {
   local port=$((20000 + RANDOM % 10000)) i
-  rm -rf "${work:?}"/*
+  rm -rf "${work:?}"/m*
   for i in 1 2; do
     mkdir "$work/m$i"
     cat >"$work/m$i/ha-master.yaml" <<YAML
@@ -67,6 +74,8 @@ masters:
   m3: {raft: "127.0.0.1:$((port + 6))", agents: "127.0.0.1:$((port + 7))", admin: "127.0.0.1:$((port + 8))"}
 data-directory: $work/m$i/raft
 audit-file: $work/m$i/switches.jsonl
+tls: {certificate: $certs/master-m$i.crt, key: $certs/master-m$i.key, ca: $certs/ca.crt, refused: $certs/refused, old-names: false}
+access: {certificates: {viewer: viewer}}
 YAML
   done
   masters=()
@@ -80,11 +89,10 @@ YAML
 # ask PORT: what the admin API needs is archived as well.
 ask() {
   local answer
-  exec 3<>"/dev/tcp/127.0.0.1/$1"
-  printf 'GET /v1/status?local=true HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' >&3
-  answer=$(timeout 20 head -n 1 <&3)
-  exec 3>&-
-  [[ $answer == *200* ]]
+  answer=$(printf 'GET /v1/status?local=true HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' |
+    timeout 20 openssl s_client -quiet -connect "127.0.0.1:$1" -CAfile "$certs/ca.crt" \
+      -cert "$certs/person-viewer.crt" -key "$certs/person-viewer.key" 2>/dev/null)
+  [[ $answer == 'HTTP/1.1 200'* ]]
 }
 
 rm -f "$archive"

@@ -19,7 +19,7 @@
     </fileSet>
     <fileSet>
       <directory>${maven.multiModuleProjectDirectory}/scripts</directory><outputDirectory>bin</outputDirectory>
-      <includes><include>${package.command}</include><include>${package.tool}</include></includes>
+      <includes><include>${package.command}</include><include>${package.tool}</include><include>${package.second-tool}</include></includes>
       <fileMode>0755</fileMode><directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
