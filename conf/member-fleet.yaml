@@ -8,7 +8,7 @@ ca-file: ca.crt                     # who issued the certificates of the groups'
 series:                             # groups whose names differ by a number, 000 to 999 here; they share the 4096 buckets of keys
   count: 1000
   writes: members-{}-rw.db.example  # {} is the number
-  reads: members-{}-near.db.example # replicas in this centre, read while the primary is away: a traffic class (hactl class set)
+  reads: members-{}-near.db.example # replicas in this centre, read before the primary: a traffic class (hactl class set)
   port: 3306
   schemas: 1                        # in each group: member_0
 

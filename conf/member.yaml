@@ -12,7 +12,7 @@ credentials-file: member-credentials.yaml   # 'user:' and 'password:' of an acco
 groups:                             # each of the 4096 buckets of keys belongs to one
   members-00: {writes: members-00-rw.db.example, port: 3306, buckets: 0-2047, schemas: 8}
   members-01: {writes: members-01-rw.db.example, port: 3306, buckets: 2048-4095, schemas: 8}   # member_0 to member_7
-# each may have 'reads: members-00-ro.db.example', or a traffic class's name: replicas near by, which are read while the primary is away
+# each may have 'reads: members-00-ro.db.example', or a traffic class's name: replicas near by, which are read before the primary
 
 # What follows may be left out; conf/member-fleet.yaml has an example of each.
 # centre, caches: Redis groups that the arbiter keeps, one in each centre

@@ -217,12 +217,13 @@ final class MemberFleet implements AutoCloseable {
                 dns: ["%s"]
                 credentials-file: member-credentials.yaml
                 groups:
-                  members: {writes: %s, reads: %s, port: %d, buckets: 0-4095, schemas: %d, schema-prefix: %s}
+                  members: {writes: %s, %sport: %d, buckets: 0-4095, schemas: %d, schema-prefix: %s}
                 """.formatted(
                         listen,
                         arena.dns().address(),
                         arena.writeName(),
-                        arena.readName(),
+                        // Without copies this is a bench, which measures what a read costs the primary.
+                        copies == Copies.NONE ? "" : "reads: " + arena.readName() + ", ",
                         primary.address().port(),
                         schemas,
                         prefix);

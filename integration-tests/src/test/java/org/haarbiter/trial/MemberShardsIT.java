@@ -11,6 +11,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -65,9 +66,9 @@ class MemberShardsIT {
         return one;
     }
 
-    private SqlServer primary() throws IOException, SQLException {
-        ReplicatedGroup<SqlServer> group =
-                opened(ReplicatedGroup.mysql(work, List.of(new Endpoint("127.0.212.1", 24_316))));
+    private SqlServer primary(String host) throws IOException, SQLException {
+        ReplicatedGroup<SqlServer> group = opened(
+                ReplicatedGroup.mysql(Files.createDirectory(work.resolve(host)), List.of(new Endpoint(host, 24_316))));
         group.openByHand();
         group.primary()
                 .asRoot("CREATE USER 'member'@'%' IDENTIFIED BY 'x'", "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
@@ -95,14 +96,18 @@ class MemberShardsIT {
     private MemberSettings whole(SqlServer primary) throws IOException {
         Path file = settings("  a: {writes: %s, port: %d, buckets: 0-4095, schemas: 4}\n"
                 .formatted(primary.address().host(), primary.address().port()));
-        assertThat(new CommandLine(new MemberMain()).execute("--config", file.toString(), "schema"))
+        MemberSettings settings = MemberSettings.read(file);
+        // No broker is there, and none is needed.
+        Files.writeString(file, "stream: {name-servers: [\"127.0.0.1:9\"]}\n", StandardOpenOption.APPEND);
+        assertThat(new CommandLine(new MemberMain())
+                        .execute("--config", file.toString(), "schema", "--stream", "local"))
                 .isZero();
-        return MemberSettings.read(file);
+        return settings;
     }
 
     @Test
     void eachRequestEndsAsTheProtocolSays() throws Exception {
-        MemberSettings settings = whole(primary());
+        MemberSettings settings = whole(primary("127.0.212.1"));
         Shards shards = opened(new Shards(settings, PATIENCE_MILLIS));
         Bindings bindings = new Bindings(shards, MemberServer::unfinished);
         assertThat(List.of(shards.create(1, "m1"), shards.create(1, "m1"), shards.create(1, "m2")))
@@ -164,7 +169,7 @@ class MemberShardsIT {
     /** The service's threads, connections and turns are for all groups. */
     @Test
     void aGroupThatIsSilentMakesNobodyElseSlower() throws Exception {
-        SqlServer primary = primary();
+        SqlServer primary = primary("127.0.212.1");
         assertThat(whole(primary).groups()).hasSize(1);
         try (ServerSocket mute = new ServerSocket(0, 500, InetAddress.getLoopbackAddress())) {
             MemberSettings settings = MemberSettings.read(settings(
@@ -173,11 +178,7 @@ class MemberShardsIT {
                       b: {writes: 127.0.0.1, port: %d, buckets: 2048-4095}
                     """.formatted(primary.address().host(), primary.address().port(), mute.getLocalPort())));
             Shards shards = opened(new Shards(settings, PATIENCE_MILLIS));
-            Copies copies = opened(new Copies(settings));
-            Bindings bindings = new Bindings(shards, MemberServer::unfinished);
-            Upkeep upkeep = opened(new Upkeep(settings, shards, bindings, copies, null));
-            MemberServer server = opened(new MemberServer(settings, shards, bindings, copies, upkeep));
-            URI url = URI.create("http://" + server.address() + "/members/");
+            URI url = serve(settings, shards);
             long here = member(settings, "a", 1);
             assertThat(shards.create(here, "m")).isEqualTo(1);
             assertThat(status(url, here).join()).isEqualTo(200);
@@ -199,6 +200,60 @@ class MemberShardsIT {
             took.sort(null);
             assertThat(Duration.ofNanos(took.get(took.size() / 2))).isLessThan(Duration.ofMillis(PATIENCE_MILLIS / 2));
         }
+    }
+
+    /** A server that replicates nothing stands for a replica that lags. */
+    @Test
+    void aNearReplicaIsReadUnlessItLacksWhatIsAskedFor() throws Exception {
+        SqlServer primary = primary("127.0.212.1");
+        SqlServer replica = primary("127.0.212.2");
+        for (SqlServer server : List.of(primary, replica)) {
+            assertThat(opened(new Shards(whole(server), PATIENCE_MILLIS)).create(1, "m1"))
+                    .isEqualTo(1);
+        }
+        MemberSettings settings =
+                MemberSettings.read(settings("  a: {writes: %s, reads: %s, port: %d, buckets: 0-4095, schemas: 4}\n"
+                        .formatted(
+                                primary.address().host(),
+                                replica.address().host(),
+                                primary.address().port())));
+        Shards shards = opened(new Shards(settings, PATIENCE_MILLIS));
+        URI url = serve(settings, shards);
+        assertThat(new Bindings(shards, MemberServer::unfinished)
+                        .bind(1, BERTA, "key-a")
+                        .version())
+                .isEqualTo(2);
+        assertThat(shards.create(2, "m2")).isEqualTo(1);
+
+        // The first connection may be late on a busy machine; the primary answers then.
+        long end = System.nanoTime() + Duration.ofMinutes(1).toNanos();
+        while (!read(url, 1, 1).startsWith("replica") && System.nanoTime() - end < 0) {
+            LockSupport.parkNanos(100_000_000);
+        }
+        assertThat(read(url, 1, 1)).startsWith("replica").contains("\"version\":1");
+        assertThat(read(url, 1, 2)).startsWith("shard").contains("berta");
+        assertThat(read(url, 2, 1)).startsWith("shard").contains("\"version\":1");
+        replica.freeze();
+        assertThat(read(url, 1, 1)).startsWith("shard").contains("berta");
+    }
+
+    /** Returns where members are asked for. */
+    private URI serve(MemberSettings settings, Shards shards) throws IOException {
+        Copies copies = opened(new Copies(settings));
+        Bindings bindings = new Bindings(shards, MemberServer::unfinished);
+        Upkeep upkeep = opened(new Upkeep(settings, shards, bindings, copies, null));
+        MemberServer server = opened(new MemberServer(settings, shards, bindings, copies, upkeep));
+        return URI.create("http://" + server.address() + "/members/");
+    }
+
+    /** Who has answered, and what. */
+    private String read(URI url, long member, long leastVersion) throws IOException, InterruptedException {
+        HttpResponse<String> answer = client.send(
+                HttpRequest.newBuilder(url.resolve(Long.toString(member)))
+                        .header("Min-Version", Long.toString(leastVersion))
+                        .build(),
+                HttpResponse.BodyHandlers.ofString());
+        return answer.headers().firstValue("Source").orElse("") + " " + answer.body();
     }
 
     private static long member(MemberSettings settings, String group, long from) {

@@ -84,6 +84,14 @@ public final class MemberMain implements Runnable {
         json
     }
 
+    /** How changes reach the copies. */
+    enum Way {
+        /** By the settings' {@code stream}, where they have one. */
+        settings,
+        /** Within the service's process. */
+        local
+    }
+
     /** The build's version. */
     static final class Version implements CommandLine.IVersionProvider {
         @Override
@@ -126,6 +134,14 @@ public final class MemberMain implements Runnable {
             defaultValue = "text")
     private Output output = Output.text;
 
+    @Option(
+            names = "--stream",
+            scope = ScopeType.INHERIT,
+            description =
+                    "local: the service updates caches and search clusters itself, without brokers (default: settings).",
+            defaultValue = "settings")
+    private Way way = Way.settings;
+
     /** Runs a command. */
     public static void main(String[] arguments) {
         Logging.configure();
@@ -157,6 +173,11 @@ public final class MemberMain implements Runnable {
                 "which command? (serve, feed, schema, load, verify, audit or repair)");
     }
 
+    private MemberSettings settings() {
+        MemberSettings settings = MemberSettings.read(config);
+        return way == Way.local ? settings.withoutStream() : settings;
+    }
+
     private interface Work {
         int run(MemberSettings settings, Shards shards, Bindings bindings, Copies copies)
                 throws ShardException, CopyException, IOException, InterruptedException;
@@ -170,7 +191,7 @@ public final class MemberMain implements Runnable {
     /** @param patienceMillis for a group that gives no answer; that of the settings where it is longer */
     private int with(int patienceMillis, Work work)
             throws ShardException, CopyException, IOException, InterruptedException {
-        MemberSettings settings = MemberSettings.read(config);
+        MemberSettings settings = settings();
         if (settings.groups().isEmpty()) {
             throw new SettingsException(config + ": groups: missing (only 'member feed' needs none)", null);
         }
@@ -239,7 +260,10 @@ public final class MemberMain implements Runnable {
                                             + " shards it can't get what came before; load that in another way.")
                     boolean fromOldest)
             throws CopyException, IOException, InterruptedException {
-        MemberSettings settings = MemberSettings.read(config);
+        if (way == Way.local) {
+            throw wrong("--stream local (feed reads a broker's stream; 'member serve --stream local' needs no feed)");
+        }
+        MemberSettings settings = settings();
         MemberSettings.Stream from = settings.stream();
         if (from == null) {
             throw new SettingsException(config + ": stream: missing (must say where the messages are)", null);

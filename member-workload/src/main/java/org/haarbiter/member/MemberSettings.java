@@ -63,6 +63,26 @@ public record MemberSettings(
     private static final Pattern SCHEMA = Pattern.compile("[A-Za-z0-9_]{1,40}");
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9]([A-Za-z0-9.-]{0,250}[A-Za-z0-9])?\\.?");
 
+    /** The same where the service brings changes to the copies itself. */
+    MemberSettings withoutStream() {
+        return new MemberSettings(
+                listen,
+                names,
+                dns,
+                credentials,
+                ca,
+                patienceMillis,
+                connections,
+                groups,
+                shards,
+                centre,
+                caches,
+                search,
+                null,
+                limits,
+                callers);
+    }
+
     /**
      * A group of servers that the arbiter keeps.
      *

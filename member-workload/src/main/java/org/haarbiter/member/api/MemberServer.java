@@ -331,15 +331,16 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    /** From the near cache, then from the shard's primary; where that one is away from a replica, then from a search cluster. */
+    /** From the first that has it: the near cache, a near replica, the shard's primary. Search answers while the whole group is away. */
     private Said member(String caller, long id, long leastVersion) throws Refused, ShardException {
         String name = Long.toString(id);
         Entry kept = copies.near(name);
         if (kept != null && kept.version() >= leastVersion) {
             return new Said(200, kept.body(), "cache");
         }
-        Said replica = shards.silent(id) ? replicated(id, leastVersion) : null;
+        Said replica = replicated(id, leastVersion);
         if (replica != null) {
+            upkeep.missed(id);
             return replica;
         }
         long began = System.nanoTime();
@@ -365,7 +366,7 @@ public final class MemberServer implements AutoCloseable {
         }
         Entry entry = Entry.of(member);
         if (System.nanoTime() - began < Upkeep.FILL_LIMIT_NANOS) {
-            copies.fillNear(entry);
+            copies.fillNear(List.of(entry));
         }
         return new Said(200, entry.body(), SHARD);
     }

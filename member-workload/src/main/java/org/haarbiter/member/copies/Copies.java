@@ -52,10 +52,10 @@ public final class Copies implements AutoCloseable {
         }
     }
 
-    /** Keeps this in the near cache, if it gives an answer. */
-    public void fillNear(Entry entry) {
+    /** Keeps these in the near cache, if it gives an answer. */
+    public void fillNear(List<Entry> members) {
         if (near != null) {
-            offer(near, List.of(entry));
+            offer(near, members);
         }
     }
 

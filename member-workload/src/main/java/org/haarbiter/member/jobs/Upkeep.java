@@ -9,9 +9,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.haarbiter.member.MemberSettings;
@@ -73,6 +75,9 @@ public final class Upkeep implements AutoCloseable {
     /** Members that have just changed. What doesn't fit in is found in the outbox. */
     private final ArrayBlockingQueue<Long> changed = new ArrayBlockingQueue<>(CHANGED);
 
+    /** Members that the near cache lacks. What doesn't fit in is missed again. */
+    private final ArrayBlockingQueue<Long> missed = new ArrayBlockingQueue<>(CHANGED);
+
     private final List<Thread> tellers = new ArrayList<>();
 
     /** By cache that has failed over: the shards whose last changes it may have lost. Only the turns' thread uses it. */
@@ -104,10 +109,13 @@ public final class Upkeep implements AutoCloseable {
     /** From here on every {@value #TURN_SECONDS} seconds. */
     public void start() {
         for (int i = 0; i < TELLERS && !atOnce.isEmpty(); i++) {
-            Thread teller = Threads.daemon("tells", this::tell);
-            tellers.add(teller);
-            teller.start();
+            tellers.add(Threads.daemon(
+                    "tells", () -> tell(changed, now -> atOnce.forEach(to -> Copies.offer(to, now)))));
         }
+        if (!copies.caches().isEmpty()) {
+            tellers.add(Threads.daemon("fills", () -> tell(missed, copies::fillNear)));
+        }
+        tellers.forEach(Thread::start);
         var unused = turns.scheduleWithFixedDelay(this::turn, TURN_SECONDS, TURN_SECONDS, TimeUnit.SECONDS);
     }
 
@@ -116,17 +124,28 @@ public final class Upkeep implements AutoCloseable {
         boolean unused = changed.offer(member);
     }
 
-    private void tell() {
+    /**
+     * The near cache lacked a member, and a replica has answered. The cache gets what the primary has: a replica's lag has no bound, and
+     * its version could stay for an hour.
+     */
+    public void missed(long member) {
+        boolean unused = !copies.caches().isEmpty() && !shards.silent(member) && missed.offer(member);
+    }
+
+    private void tell(BlockingQueue<Long> members, Consumer<List<Entry>> to) {
         while (true) {
             try {
-                Set<Long> some = new LinkedHashSet<>(List.of(changed.take()));
-                int unused = changed.drainTo(some, TOLD_AT_ONCE);
+                Set<Long> some = new LinkedHashSet<>(List.of(members.take()));
+                int unused = members.drainTo(some, TOLD_AT_ONCE);
+                long began = System.nanoTime();
                 List<Entry> now = new ArrayList<>();
                 // One shard that fails over doesn't keep the others' changes back.
                 some.stream()
                         .collect(Collectors.groupingBy(settings.shards()::ofMember))
-                        .forEach((shard, members) -> now.addAll(entriesOf(shard, members)));
-                atOnce.forEach(outlet -> Copies.offer(outlet, now));
+                        .forEach((shard, its) -> now.addAll(entriesOf(shard, its)));
+                if (System.nanoTime() - began < FILL_LIMIT_NANOS) {
+                    to.accept(now);
+                }
             } catch (InterruptedException e) {
                 return;
             } catch (RuntimeException e) {

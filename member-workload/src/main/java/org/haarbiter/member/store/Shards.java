@@ -65,7 +65,13 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     /** More requests than these don't wait for their turn. */
     private static final int WAITING = 80;
 
-    private static final int REPLICA_READS = 12;
+    /** Reads at replicas, of all groups together. More go to the primaries. */
+    private static final int REPLICA_READS = 40;
+
+    private static final long LIFETIME_MILLIS = 300_000;
+
+    /** A replica that lags leaves the read name, and its connections must leave it, too. HikariCP takes no less. */
+    private static final long REPLICA_LIFETIME_MILLIS = 30_000;
 
     /** A group that has answered nothing for so long may be away: nobody begins to wait for it then. */
     private static final long SILENT_NANOS = 500_000_000;
@@ -231,11 +237,11 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         if (wanted == null) {
             throw new IllegalArgumentException("no group " + name);
         }
-        return servers(name, wanted.writes());
+        return servers(name, wanted.writes(), LIFETIME_MILLIS);
     }
 
     /** Connections to whomever this name leads to. */
-    private Group servers(String name, Endpoint leads) {
+    private Group servers(String name, Endpoint leads, long lifetimeMillis) {
         return groups.computeIfAbsent(name, missing -> {
             HikariConfig pool = new HikariConfig();
             pool.setPoolName(name);
@@ -249,7 +255,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
             pool.setValidationTimeout(500);
             // Shorter than the server's patience, see GroupSource.
             pool.setIdleTimeout(20_000);
-            pool.setMaxLifetime(300_000);
+            pool.setMaxLifetime(lifetimeMillis);
             pool.setInitializationFailTimeout(-1);
             pool.setScheduledExecutor(upkeep);
             pool.setExceptionOverrideClassName(EvictReadOnly.class.getName());
@@ -797,31 +803,43 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         });
     }
 
-    /** Whether somebody waits already for the member's group, which has answered nothing for a while: it may be failing over. */
+    /** Whether the member's group has answered nothing for a while, and somebody waits for it: it may be failing over. */
     public boolean silent(long member) {
         Group group = group(settings.shards().ofMember(member).group());
         return group.silent() && group.asked();
     }
 
-    /** A member as a replica near this service has it, which may be seconds old; null where there is none, or no such replica. One try. */
+    /**
+     * A member as a replica near this service has it, which may be seconds old. One try.
+     *
+     * @return null where it has none, the settings name no such replicas, or these are busy or silent
+     */
     public @Nullable Member replicated(long member) throws ShardException {
         Shard shard = settings.shards().ofMember(member);
         MemberSettings.Group group = settings.groups().get(shard.group());
         if (group == null || group.reads() == null) {
             return null;
         }
-        // Where they don't answer either, nobody else may wait for it.
-        if (!replicaReads.tryAcquire()) {
+        Group replicas = servers(shard.group() + " (replicas)", group.reads(), REPLICA_LIFETIME_MILLIS);
+        Semaphore turns = Objects.requireNonNull(replicas.turns.get(Step.FIRST));
+        // While they are silent one request waits for them. All others go to the primary at once.
+        if ((replicas.silent() && replicas.asked()) || !replicaReads.tryAcquire()) {
             return null;
         }
+        boolean begun = turns.tryAcquire();
         try {
-            List<Bound> rows = once(
-                    shard.group(),
-                    servers(shard.group() + " (replicas)", group.reads()),
-                    false,
-                    connection -> bound(connection, shard, List.of(member)));
+            if (!begun) {
+                return null;
+            }
+            replicas.asks();
+            List<Bound> rows =
+                    once(shard.group(), replicas, false, connection -> bound(connection, shard, List.of(member)));
+            replicas.askedNanos = 0;
             return rows.isEmpty() ? null : gathered(rows).get(0);
         } finally {
+            if (begun) {
+                turns.release();
+            }
             replicaReads.release();
         }
     }
