@@ -36,6 +36,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Endpoint;
@@ -199,6 +200,7 @@ public final class AuthoritativeServer implements AutoCloseable {
                         .option(ChannelOption.SO_BACKLOG, BACKLOG)
                         .option(ChannelOption.SO_REUSEADDR, true)
                         .childOption(ChannelOption.TCP_NODELAY, true)
+                        .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, TcpHandler.WATER_MARK)
                         .childOption(ChannelOption.RECVBUF_ALLOCATOR, new FixedRecvByteBufAllocator(TCP_READ_BYTES))
                         .childHandler(new ChannelInitializer<Channel>() {
                             @Override
@@ -396,6 +398,13 @@ public final class AuthoritativeServer implements AutoCloseable {
                 return new PerThread(responder());
             }
         };
+
+        private final AtomicLong unreadBytes = new AtomicLong();
+
+        @Override
+        public AtomicLong unreadBytes() {
+            return unreadBytes;
+        }
 
         @Override
         public Responder responder() {

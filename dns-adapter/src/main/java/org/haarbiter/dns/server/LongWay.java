@@ -42,12 +42,17 @@ final class LongWay implements AutoCloseable {
         /** Whether it asked by TCP. */
         boolean tcp();
 
+        /** Sends a whole answer; the array may be used again afterwards. Never waits: a stranger must hold no thread. */
+        void send(byte[] message, int bytes);
+
         /**
-         * Sends one message; the array may be used again afterwards. May wait until the client has read something.
+         * The same for one message of a transfer that is allowed. May wait until the client has read something.
          *
          * @throws IOException where the client is gone or doesn't read
          */
-        void send(byte[] message, int bytes) throws IOException;
+        default void sendPart(byte[] message, int bytes) throws IOException {
+            send(message, bytes);
+        }
 
         /** No more comes for this query. */
         void done();
@@ -164,7 +169,7 @@ final class LongWay implements AutoCloseable {
             message = new Message(query);
         } catch (IOException e) {
             metrics.malformed.increment();
-            send(reply, client, bare(query, Wire.FORMERR));
+            send(reply, bare(query, Wire.FORMERR));
             return false;
         }
         TSIGRecord signature = message.getTSIG();
@@ -183,12 +188,7 @@ final class LongWay implements AutoCloseable {
         if (question != null
                 && question.getDClass() == DClass.IN
                 && (question.getType() == Wire.TYPE_AXFR || question.getType() == Wire.TYPE_IXFR)) {
-            Key signer = key;
-            run(transfers, reply, client, () -> {
-                transfer(query, message, question, client, reply, signer, signature);
-                return false;
-            });
-            return true;
+            return beginTransfer(query, message, question, client, reply, key, signature);
         }
         if (key == null || signature == null) {
             throw new IllegalStateException("neither signed nor a transfer: " + message);
@@ -213,7 +213,7 @@ final class LongWay implements AutoCloseable {
                 reply.tcp(),
                 key.tsig().recordLength(),
                 response);
-        send(reply, client, signed(Arrays.copyOf(response, bytes), key.tsig(), Rcode.NOERROR, signature));
+        send(reply, signed(Arrays.copyOf(response, bytes), key.tsig(), Rcode.NOERROR, signature));
     }
 
     /** RFC 8945 5.2: who can't be believed gets an unsigned refusal, who has the wrong time a signed one. */
@@ -233,7 +233,7 @@ final class LongWay implements AutoCloseable {
                         + " by more than 300 s)");
         byte[] refusal = bare(query, Wire.NOTAUTH);
         if (problem == Rcode.BADTIME && key != null) {
-            send(reply, client, signed(refusal, key.tsig(), Rcode.BADTIME, signature));
+            send(reply, signed(refusal, key.tsig(), Rcode.BADTIME, signature));
             return;
         }
         TSIGRecord unsigned = new TSIGRecord(
@@ -249,7 +249,7 @@ final class LongWay implements AutoCloseable {
                 new byte[0]);
         byte[] whole = Arrays.copyOf(refusal, Responder.MAX_BYTES);
         int bytes = append(whole, refusal.length, unsigned.toWire(Section.ADDITIONAL));
-        send(reply, client, Arrays.copyOf(whole, bytes));
+        send(reply, Arrays.copyOf(whole, bytes));
     }
 
     /** A response of header and question. */
@@ -286,18 +286,14 @@ final class LongWay implements AutoCloseable {
         return at + record.length;
     }
 
-    private void send(Client reply, InetSocketAddress client, byte[] message) {
-        try {
-            reply.send(message, message.length);
-        } catch (IOException e) {
-            metrics.sendFailures.increment();
-            warnings.warn(Warnings.Kind.SEND_FAILURE, () -> "answer to " + client + ": " + e.getMessage());
-        }
+    private static void send(Client reply, byte[] message) {
+        reply.send(message, message.length);
     }
 
     // ---------------------------------------------------------------- transfers
 
-    private void transfer(
+    /** Only one that is allowed gets a thread; true then. */
+    private boolean beginTransfer(
             byte[] query,
             Message message,
             Record question,
@@ -312,23 +308,27 @@ final class LongWay implements AutoCloseable {
         if (refusal != Wire.NOERROR || zone == null || zone.snapshot == null) {
             int code = refusal == Wire.NOERROR ? Wire.SERVFAIL : refusal;
             byte[] bare = bare(query, code);
-            send(reply, client, key == null || signature == null ? bare : signed(bare, key.tsig(), 0, signature));
-            return;
+            send(reply, key == null || signature == null ? bare : signed(bare, key.tsig(), 0, signature));
+            return false;
         }
-        ZoneContents contents = zone.snapshot.contents;
-        TransferWriter writer =
-                new TransferWriter(query, zone.origin, key == null ? null : key.tsig(), signature, reply);
-        try {
-            write(writer, message, zone, zone.snapshot, incremental, reply.tcp());
-            metrics.responded(Wire.NOERROR);
-            zones.has(name, client, contents.serial());
-        } catch (IOException e) {
-            metrics.failedTransfers.increment();
-            warnings.warn(
-                    Warnings.Kind.FAILED_TRANSFER,
-                    () -> "transfer of " + name + " to " + client + " broke off after " + writer.sentBytes()
-                            + " bytes: " + e.getMessage());
-        }
+        ZoneSnapshot snapshot = zone.snapshot;
+        run(transfers, reply, client, () -> {
+            TransferWriter writer =
+                    new TransferWriter(query, zone.origin, key == null ? null : key.tsig(), signature, reply);
+            try {
+                write(writer, message, zone, snapshot, incremental, reply.tcp());
+                metrics.responded(Wire.NOERROR);
+                zones.has(name, client, snapshot.contents.serial());
+            } catch (IOException e) {
+                metrics.failedTransfers.increment();
+                warnings.warn(
+                        Warnings.Kind.FAILED_TRANSFER,
+                        () -> "transfer of " + name + " to " + client + " broke off after " + writer.sentBytes()
+                                + " bytes: " + e.getMessage());
+            }
+            return false;
+        });
+        return true;
     }
 
     private int refusal(String name, InetSocketAddress client, @Nullable Key key, boolean incremental, boolean tcp) {

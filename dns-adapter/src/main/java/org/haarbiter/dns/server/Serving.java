@@ -1,5 +1,7 @@
 package org.haarbiter.dns.server;
 
+import java.util.concurrent.atomic.AtomicLong;
+
 /** What the handlers of all channels share. Any thread. */
 interface Serving {
 
@@ -14,6 +16,9 @@ interface Serving {
     Warnings warnings();
 
     LongWay longWay();
+
+    /** Of answers that wait for clients which don't read, on all TCP connections. */
+    AtomicLong unreadBytes();
 
     DnsServerSettings settings();
 }

@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.WriteBufferWaterMark;
 import io.netty.handler.codec.TooLongFrameException;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.io.IOException;
@@ -22,6 +23,14 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     /** A query with a signature and all options has less; a longer one isn't waited for. */
     static final int MAX_QUERY_BYTES = 4_096;
 
+    /** Above this many bytes of answers that the kernel doesn't take, a connection isn't read from. */
+    static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(1_024, 2_048);
+
+    private static final long MOST_UNREAD_BYTES = 8 << 20;
+
+    /** What Netty keeps for each answer that waits. */
+    private static final int ANSWER_OVERHEAD_BYTES = 256;
+
     private static final long SEND_LIMIT_SECONDS = 10;
 
     private final Serving serving;
@@ -32,6 +41,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     private final byte[] response;
     private long lastNanos;
     private int underWay;
+    private long unreadBytes;
     private @Nullable ScheduledFuture<?> idle;
 
     /**
@@ -73,6 +83,9 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf message) {
+        if (!context.channel().isActive()) {
+            return; // what came in with the query for which it was closed
+        }
         lastNanos = ticker.nanos();
         serving.metrics().tcpQueries.increment();
         serving.refresh(responder);
@@ -82,12 +95,35 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         int length = responder.respond(query, bytes, Network.high(address), Network.low(address), true, response);
         if (length > 0) {
             context.write(frame(context, response, length));
+            countUnread(context, length);
         } else if (length == Responder.NOTHING) {
             context.close(); // whoever sends such things by TCP isn't a client
         } else {
             underWay++;
             serving.longWay().take(Arrays.copyOf(query, bytes), client, new Connection(context));
         }
+    }
+
+    /** Queries that were read already are answered beyond the water mark. All connections share one limit for that. */
+    private void countUnread(ChannelHandlerContext context, int bytes) {
+        if (!context.channel().isWritable()) {
+            context.flush();
+        }
+        if (context.channel().isWritable()) {
+            return;
+        }
+        unreadBytes += bytes + ANSWER_OVERHEAD_BYTES;
+        if (serving.unreadBytes().addAndGet(bytes + ANSWER_OVERHEAD_BYTES) > MOST_UNREAD_BYTES) {
+            serving.metrics().sendFailures.increment();
+            serving.warnings().warn(Warnings.Kind.SEND_FAILURE, () -> client + " asks on and reads no answers; closed");
+            context.close();
+            forgetUnread();
+        }
+    }
+
+    private void forgetUnread() {
+        serving.unreadBytes().addAndGet(-unreadBytes);
+        unreadBytes = 0;
     }
 
     private static ByteBuf frame(ChannelHandlerContext context, byte[] bytes, int length) {
@@ -111,7 +147,18 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         }
 
         @Override
-        public void send(byte[] message, int length) throws IOException {
+        public void send(byte[] message, int length) {
+            byte[] copy = Arrays.copyOf(message, length);
+            context.executor().execute(() -> {
+                if (context.channel().isActive()) {
+                    context.writeAndFlush(frame(context, copy, length));
+                    countUnread(context, length);
+                }
+            });
+        }
+
+        @Override
+        public void sendPart(byte[] message, int length) throws IOException {
             ChannelFuture sent = context.writeAndFlush(frame(context, message, length));
             // A whole zone isn't piled up for a client that doesn't read: each message waits for room.
             if (!context.channel().isWritable() && !sent.awaitUninterruptibly(SEND_LIMIT_SECONDS, TimeUnit.SECONDS)) {
@@ -140,12 +187,16 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext context) {
+        if (context.channel().isWritable()) {
+            forgetUnread();
+        }
         context.channel().config().setAutoRead(context.channel().isWritable());
         context.fireChannelWritabilityChanged();
     }
 
     @Override
     public void channelInactive(ChannelHandlerContext context) {
+        forgetUnread();
         ScheduledFuture<?> timer = idle;
         if (timer != null) {
             timer.cancel(false);

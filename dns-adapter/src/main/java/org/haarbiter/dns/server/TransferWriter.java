@@ -81,7 +81,7 @@ final class TransferWriter {
             last = signature;
             at = LongWay.append(buffer, at, signature.toWire(Section.ADDITIONAL));
         }
-        client.send(buffer, at);
+        client.sendPart(buffer, at);
         sent += at;
         first = false;
         begin();

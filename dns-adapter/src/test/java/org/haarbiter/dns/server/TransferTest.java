@@ -6,13 +6,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.locks.LockSupport;
 import javax.crypto.spec.SecretKeySpec;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
@@ -300,6 +304,73 @@ class TransferTest {
         Message query = Message.newQuery(Record.newRecord(Name.fromConstantString(name), Type.AXFR, DClass.IN));
         assertThat(new Message(Played.askTcp(address, query.toWire())).getRcode())
                 .isEqualTo(Rcode.NOTAUTH);
+    }
+
+    /** One thread refuses wrong signatures and begins all transfers. It once waited 10 s for such a client. */
+    @Test
+    void aStrangerWhoReadsNoRefusalsKeepsNobodyFromACopy() throws Exception {
+        String name = ("a".repeat(60) + ".").repeat(4);
+        Message query = Played.query(name, Type.A);
+        sign(query, key(name, Played.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC()));
+        byte[] wire = query.toWire();
+        try (Socket deaf = deaf()) {
+            // One after the other, until the server reads no more: then the refusals have filled all buffers.
+            long refused = 0;
+            while (refused < 100_000 && refusedSoon(deaf, wire, refused)) {
+                refused++;
+            }
+            assertThat(refused).isBetween(1L, 99_999L);
+            assertThat(Thread.getAllStackTraces().entrySet())
+                    .filteredOn(thread -> thread.getKey().getName().startsWith("dns-signed"))
+                    .isNotEmpty()
+                    .noneMatch(thread -> Arrays.toString(thread.getValue()).contains("awaitUninterruptibly"));
+            assertThat(whole(KEY).get(0).getType()).isEqualTo(Type.SOA);
+        }
+    }
+
+    private Socket deaf() throws IOException {
+        Socket socket = new Socket();
+        socket.setReceiveBufferSize(1_024);
+        socket.connect(new InetSocketAddress(address.host(), address.port()), 10_000);
+        return socket;
+    }
+
+    private boolean refusedSoon(Socket socket, byte[] query, long before) throws IOException {
+        Played.send(socket, query);
+        long end = System.nanoTime() + (before == 0 ? 30 : 2) * 1_000_000_000L;
+        while (server.metrics().badSignatures() == before && System.nanoTime() - end < 0) {
+            LockSupport.parkNanos(20_000);
+        }
+        return server.metrics().badSignatures() > before;
+    }
+
+    /** Each query of 33 bytes asks for 45 KB. */
+    @Test
+    void answersThatNobodyReadsHaveOneLimitForAllConnections() throws IOException {
+        List<RecordData> texts = new ArrayList<>();
+        for (int i = 0; i < 180; i++) {
+            texts.add(new RecordData.Text(i + "x".repeat(240)));
+        }
+        change("large", new RecordSet(RecordType.TXT, 1, texts));
+        byte[] query = Played.query("large.db.test.", Type.TXT).toWire();
+        ByteBuffer many = ByteBuffer.allocate(400 * (2 + query.length));
+        while (many.hasRemaining()) {
+            many.putShort((short) query.length).put(query);
+        }
+        List<Socket> sockets = new ArrayList<>();
+        try {
+            for (int i = 0; i < 30; i++) {
+                sockets.add(deaf());
+                sockets.get(i).getOutputStream().write(many.array());
+            }
+            Played.await("one of them is closed", () -> server.metrics().sendFailures() > 0);
+            assertThat(new Message(Played.askTcp(address, query)).getSection(Section.ANSWER))
+                    .hasSize(180);
+        } finally {
+            for (Socket socket : sockets) {
+                socket.close();
+            }
+        }
     }
 
     @Test
