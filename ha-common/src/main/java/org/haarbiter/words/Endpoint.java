@@ -57,6 +57,11 @@ public record Endpoint(String host, int port) implements Comparable<Endpoint> {
         return host.matches("127(\\.\\d{1,3}){3}|::1|localhost");
     }
 
+    /** Whether the host is an IP address and not a name, by its looks. */
+    public boolean numeric() {
+        return host.indexOf(':') >= 0 || host.chars().allMatch(c -> c == '.' || (c >= '0' && c <= '9'));
+    }
+
     /** {@code host:port}, with brackets round an IPv6 address; {@link #parse} reads it back. */
     @Override
     public String toString() {

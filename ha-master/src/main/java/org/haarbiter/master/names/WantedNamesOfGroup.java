@@ -7,6 +7,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.haarbiter.dns.WantedNames;
+import org.haarbiter.dns.server.RecordData;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.FormerGroup;
 import org.haarbiter.master.core.state.Group;
@@ -30,7 +31,7 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
      * A group's names, and what speaks against them.
      *
      * @param names what the zone shall say
-     * @param sentences about traffic classes that aren't where they belong
+     * @param sentences about traffic classes that aren't where they belong, and members that no name can lead to
      */
     public record Reading(WantedNames names, List<String> sentences) {
         /** Copies the sentences. */
@@ -43,12 +44,19 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
     public Reading of(Group group) {
         List<WantedNames.AddressName> names = new ArrayList<>();
         names.add(named(written(group.name()), primary(group), group));
-        names.add(named(read(group.name()), group.readers(), group));
+        names.add(named(read(group.name()), readers(group), group));
         List<String> sentences = new ArrayList<>();
+        for (String member : group.members().keySet()) {
+            if (addressesOf(group, member).isEmpty()) {
+                sentences.add(member + ": no DNS name can lead to "
+                        + group.hostsOf(member).first()
+                        + " ('address' in its agent's settings must have an IP address)");
+            }
+        }
         for (Map.Entry<String, TrafficClass> each : group.classes().entrySet()) {
             SortedSet<String> members = switch (each.getValue().follows()) {
                 case PRIMARY -> primary(group);
-                case REPLICAS -> group.readers();
+                case REPLICAS -> readers(group);
                 case NOBODY -> new TreeSet<String>();
                 case MEMBERS -> pinned(each, group, sentences);
             };
@@ -130,6 +138,18 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
         return new TreeSet<>(List.of(group.primary()));
     }
 
+    private static SortedSet<String> readers(Group group) {
+        SortedSet<String> readers = group.readers();
+        return readers.stream().allMatch(member -> addressesOf(group, member).isEmpty()) ? primary(group) : readers;
+    }
+
+    /** No address record can hold a host's name, and one such member must not keep its group's other records as they were. */
+    static List<String> addressesOf(Group group, String member) {
+        return group.hostsOf(member).stream()
+                .filter(host -> new RecordData.Host(host).problem() == null)
+                .toList();
+    }
+
     private static SortedSet<String> pinned(Map.Entry<String, TrafficClass> each, Group group, List<String> sentences) {
         TrafficClass trafficClass = each.getValue();
         TreeSet<String> well = new TreeSet<>(trafficClass.pins());
@@ -159,7 +179,7 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
 
     private WantedNames.AddressName named(String name, SortedSet<String> members, Group group) {
         TreeSet<String> hosts = new TreeSet<>();
-        members.forEach(member -> hosts.addAll(group.hostsOf(member)));
+        members.forEach(member -> hosts.addAll(addressesOf(group, member)));
         return new WantedNames.AddressName(name, List.copyOf(hosts), ttlSeconds);
     }
 

@@ -271,7 +271,7 @@ public final class ZoneOfState {
                 TreeSet<String> hosts = new TreeSet<>();
                 for (String reader : group.readers()) {
                     if (group.member(reader).site().equals(site)) {
-                        hosts.addAll(group.hostsOf(reader));
+                        hosts.addAll(WantedNamesOfGroup.addressesOf(group, reader));
                     }
                 }
                 if (!hosts.isEmpty()) {

@@ -49,10 +49,14 @@ class ZoneOfStateTest {
     }
 
     private ZoneContents adopt(String group) {
+        return adopt(group, "10.0.0.3");
+    }
+
+    private ZoneContents adopt(String group, String thirdHost) {
         TreeMap<String, Member> members = new TreeMap<>();
         members.put("a", member("a", "n", "10.0.0.1"));
         members.put("b", member("b", "n", "10.0.0.2"));
-        members.put("c", member("c", "s", "10.0.0.3"));
+        members.put("c", member("c", "s", thirdHost));
         return commit(new MemberEntries.GroupAdopted(
                 group,
                 "mysql",
@@ -114,6 +118,20 @@ class ZoneOfStateTest {
 
         ZoneContents paused = commit(new FleetEntries.Paused("orders", "ann", "work", 5, 0));
         assertThat(paused.serial()).as("nothing changed in the zone").isEqualTo(index - 1);
+    }
+
+    @Test
+    void aMemberWithoutAnIpAddressIsToldAndHoldsUpNoName() {
+        ZoneContents adopted = adopt("orders", "db3.example");
+        assertThat(says(adopted, "orders-rw")).containsExactly("10.0.0.1");
+        assertThat(says(adopted, "orders-ro", "overseas")).containsExactly("10.0.0.2");
+        assertThat(says(serving("a", "c"), "orders-ro")).containsExactly("10.0.0.1");
+        assertThat(zone.problems()).isEmpty();
+        assertThat(new WantedNamesOfGroup("{group}-rw", "{group}-ro", 1)
+                        .of(Objects.requireNonNull(state.group("orders")))
+                        .sentences())
+                .containsExactly(
+                        "c: no DNS name can lead to db3.example ('address' in its agent's settings must have an IP address)");
     }
 
     @Test

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -33,9 +34,11 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.Serving;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Switches;
 import org.haarbiter.master.core.state.TrafficClass;
@@ -756,10 +759,27 @@ final class Script {
             apply(found);
             leading.proposalEnded(found.group());
         }
+        // Names lead to IP addresses only, and transcripts call hosts by their members.
+        Group group = Objects.requireNonNull(state.group(GROUP));
+        TreeMap<String, String> hostAt = new TreeMap<>();
+        TreeMap<String, SortedSet<String>> addresses = new TreeMap<>();
+        for (String member : group.members().keySet()) {
+            for (String host : group.hostsOf(member)) {
+                String address = "10.0.0." + (100 + hostAt.size());
+                hostAt.put(address, host);
+                addresses.computeIfAbsent(member, name -> new TreeSet<>()).add(address);
+            }
+        }
+        ClusterState numbered = new NameEntries.ServingChanged(
+                        new TreeMap<>(Map.of(GROUP, new Serving(group.serving().well(), addresses))), wall())
+                .applyTo(state, Long.MAX_VALUE);
         WantedNamesOfGroup.Reading reading =
-                new WantedNamesOfGroup("{group}-rw", "{group}-ro", 1).of(Objects.requireNonNull(state.group(GROUP)));
+                new WantedNamesOfGroup("{group}-rw", "{group}-ro", 1).of(Objects.requireNonNull(numbered.group(GROUP)));
         say("epoch " + reading.names().epoch());
-        reading.names().names().forEach(name -> say(name.name() + " -> " + name.addresses()));
+        reading.names()
+                .names()
+                .forEach(name -> say(name.name() + " -> "
+                        + name.addresses().stream().map(hostAt::get).sorted().toList()));
         reading.sentences().forEach(this::say);
     }
 

@@ -23,7 +23,9 @@ public final class Preference {
                 .toList();
         List<Heard> present = staying.isEmpty() ? all : staying;
         List<Heard> usual = present.stream()
-                .filter(heard -> heard.sighting().priority() < Sighting.LAST_PRIORITY && hasRoom(view, heard))
+                .filter(heard -> heard.sighting().priority() < Sighting.LAST_PRIORITY
+                        && hasRoom(view, heard)
+                        && fitsInDns(view, heard))
                 .toList();
         List<Heard> candidates = ofOldestRelease(usual.isEmpty() ? present : usual);
         Heard best = candidates.get(0);
@@ -39,6 +41,12 @@ public final class Preference {
             }
         }
         return best;
+    }
+
+    /** The write name can lead to an IP address only. Where the primary has none, nobody relies on that name. */
+    private static boolean fitsInDns(View view, Heard heard) {
+        return !view.adopted().primaryMember().address().numeric()
+                || heard.sighting().address().numeric();
     }
 
     private static boolean hasRoom(View view, Heard heard) {
