@@ -24,7 +24,6 @@ import org.haarbiter.master.core.rules.Goals;
 import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.Verdict;
-import org.haarbiter.master.core.rules.WhoIsWell;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Entry;
@@ -335,12 +334,10 @@ public final class Arbiter {
         if (!leading() || fleet.servingPending()) {
             return null;
         }
-        long rest = WhoIsWell.REST_SILENCES * Limits.nanos(limits.silenceMillis());
         TreeMap<String, Serving> changes = new TreeMap<>();
         for (Group group : state.groups().values()) {
-            boolean rested = memory(group.name()).servingRested(rest, nowNanos);
-            Serving found =
-                    alone(group.name(), () -> WhoIsWell.found(view(group.name(), nowNanos, wallMillis), rested));
+            String name = group.name();
+            Serving found = alone(name, () -> memory(name).serving(view(name, nowNanos, wallMillis)));
             if (found != null && !found.equals(group.serving())) {
                 changes.put(group.name(), found);
             }
@@ -486,7 +483,7 @@ public final class Arbiter {
                 group,
                 new Around(
                         state.expectedGroup(name),
-                        group == null ? TakenNames.takenProblem(state, name) : null,
+                        group == null ? TakenNames.groupProblem(state, name) : null,
                         state.fleetPause(),
                         state.sites()),
                 new Moves(

@@ -13,11 +13,14 @@ import org.haarbiter.master.core.hearing.PositionHistory;
 import org.haarbiter.master.core.hearing.Remembered;
 import org.haarbiter.master.core.hearing.Said;
 import org.haarbiter.master.core.hearing.Speechless;
+import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.hearing.Voices;
+import org.haarbiter.master.core.rules.WhoIsWell;
 import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Serving;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
@@ -342,9 +345,11 @@ final class GroupMemory {
         hookVeto = veto;
     }
 
-    /** No member came back to service for so long. */
-    boolean servingRested(long restNanos, long nowNanos) {
-        return nowNanos - servingReturnedNanos >= restNanos;
+    /** Which members clients may be sent to, and where; what has changed too often lately stays as it is. */
+    Serving serving(View view) {
+        long now = view.nowNanos();
+        boolean rested = now - servingReturnedNanos >= WhoIsWell.REST_SILENCES * silenceNanos;
+        return WhoIsWell.found(view, rested, member -> returns.mayMove(member, now));
     }
 
     long givenUpNanos() {

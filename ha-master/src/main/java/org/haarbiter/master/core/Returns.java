@@ -21,18 +21,34 @@ final class Returns {
     /** Mostly long ago. */
     private final TreeMap<String, Long> againNanos = new TreeMap<>();
 
+    /** The same for changes of the addresses of a cluster's nodes. */
+    private final TreeMap<String, Long> movesNanos = new TreeMap<>();
+
     /** The log went on. */
     void compared(Group was, Group group, long nowNanos) {
         againNanos.keySet().retainAll(group.members().keySet());
+        movesNanos.keySet().retainAll(group.members().keySet());
+        group.serving().hosts().forEach((name, hosts) -> {
+            if (!hosts.equals(was.serving().hosts().get(name))) {
+                count(movesNanos, name, nowNanos);
+            }
+        });
         group.members().forEach((name, member) -> {
             Member before = was.members().get(name);
             if (before != null && returns(before, member)) {
-                againNanos.merge(
-                        name,
-                        nowNanos + EACH_NANOS - AT_ONCE_NANOS,
-                        (last, first) -> Math.max(last + EACH_NANOS, first));
+                count(againNanos, name, nowNanos);
             }
         });
+    }
+
+    private static void count(TreeMap<String, Long> fromNanos, String member, long nowNanos) {
+        fromNanos.merge(
+                member, nowNanos + EACH_NANOS - AT_ONCE_NANOS, (last, first) -> Math.max(last + EACH_NANOS, first));
+    }
+
+    /** Whether the log may take other addresses of this member's nodes now. */
+    boolean mayMove(String member, long nowNanos) {
+        return movesNanos.getOrDefault(member, nowNanos) - nowNanos <= 0;
     }
 
     /** Who takes a copy first comes back with that. */

@@ -118,6 +118,31 @@ class HostileMemberTest extends TenGroups {
         assertThat(returnsOf(thief, 100)).isBetween(4L, 6L);
     }
 
+    @Test
+    void aClusterWhoseNodesMoveWithoutEndMayDoSoOnceInAWhile() {
+        Peer thief = new Peer("g0", "c/n0");
+        thief.set(LINE, "elected", "1");
+        int entries = 0;
+        for (int i = 0; i < MANY; i++) {
+            nowMillis += STEP;
+            thief.set(LINE, "nodes", "n0,moved" + i);
+            arbiter.heard(thief.heartbeat(), nanos());
+            Entry serving = arbiter.serving(nanos(), nowMillis);
+            if (serving != null) {
+                apply(serving);
+                entries++;
+            }
+        }
+        assertThat(entries).isBetween(30, 40);
+    }
+
+    @Test
+    void aGroupWhoseNameDiffersByCapitalsGetsNoNamesOfAnother() {
+        arbiter.heard(new Peer("G0", "a").heartbeat(), nanos());
+        assertThat(arbiter.why("G0", nanos(), nowMillis).get(0).sentence())
+                .isEqualTo("the name 'G0' is the same in DNS as that of group 'g0' (another name)");
+    }
+
     private long returnsOf(Peer thief, int times) {
         List<Entry> entries = new ArrayList<>();
         for (int i = 0; i < times; i++) {

@@ -50,7 +50,7 @@ public final class Commands {
             taken = TakenNames.classProblem(state, set.name(), group);
             taken = taken == null ? TakenNames.takenProblem(state, set.name()) : taken;
         } else if (command instanceof Command.ExpectGroup) {
-            taken = TakenNames.takenProblem(state, group);
+            taken = TakenNames.groupProblem(state, group);
         }
         return taken == null ? null : Outcome.refused(taken);
     }

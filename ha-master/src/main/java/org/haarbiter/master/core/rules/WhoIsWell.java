@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.View;
@@ -23,8 +24,9 @@ public final class WhoIsWell {
      * What is found now.
      *
      * @param mayReturn whether the group has rested since somebody came back
+     * @param mayMove whether the addresses of a member's nodes may change
      */
-    public static Serving found(View view, boolean mayReturn) {
+    public static Serving found(View view, boolean mayReturn, Predicate<String> mayMove) {
         Group group = view.adopted();
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Draining) {
             // Nobody follows anybody now: that tells nothing of where readers should go.
@@ -38,7 +40,7 @@ public final class WhoIsWell {
             if (!workedOn && (was || mayReturn) && well(view, member, was)) {
                 well.add(member);
             }
-            SortedSet<String> nodes = nodes(view, member);
+            SortedSet<String> nodes = nodes(view, member, mayMove.test(member));
             if (!nodes.isEmpty()) {
                 hosts.put(member, nodes);
             }
@@ -104,10 +106,10 @@ public final class WhoIsWell {
         return group.followers().stream().anyMatch(follower -> follower.name().equals(member));
     }
 
-    private static SortedSet<String> nodes(View view, String member) {
+    private static SortedSet<String> nodes(View view, String member, boolean mayMove) {
         Heard last = view.heardOf(member);
         ClusterNode node = last == null ? null : last.sighting().node();
-        if (node == null || node.nodes().isEmpty()) {
+        if (node == null || node.nodes().isEmpty() || !mayMove) {
             return view.adopted().serving().hosts().getOrDefault(member, Collections.emptySortedSet());
         }
         TreeSet<String> addresses = new TreeSet<>();

@@ -1,5 +1,8 @@
 package org.haarbiter.master.core.state;
 
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A name in the DNS belongs to one thing only. Whose a name is already. */
@@ -30,6 +33,20 @@ public final class TakenNames {
                         + "' is that of a group of endpoints (another name, or first: hactl endpoint remove " + name
                         + " --reason ...)"
                 : null;
+    }
+
+    /** Why no new group of databases can have this name; null where one can. DNS doesn't tell capital letters from small ones. */
+    public static @Nullable String groupProblem(ClusterState state, String name) {
+        Stream<String> former = state.formerGroups().entrySet().stream()
+                .filter(each -> !each.getValue().namesGone())
+                .map(Map.Entry::getKey);
+        String alike = Stream.concat(state.groups().keySet().stream(), former)
+                .filter(other -> other.equalsIgnoreCase(name) && !other.equals(name))
+                .findFirst()
+                .orElse(null);
+        return alike == null
+                ? takenProblem(state, name.toLowerCase(Locale.ROOT))
+                : "the name '" + name + "' is the same in DNS as that of group '" + alike + "' (another name)";
     }
 
     /** Why no traffic class of a group can have this name, nor anything else; null where that group's own has it, or nobody's. */
