@@ -10,6 +10,8 @@ final class HttpLimits {
             "sun.net.httpserver.maxRspTime", "30",
             // Lines of a request: any client of ours sends a handful.
             "sun.net.httpserver.maxReqHeaders", "50",
+            // Bytes of them all: each of 300 threads would take 380 KB otherwise.
+            "sun.net.httpserver.maxReqHeaderSize", "8192",
             // Headers and body are two writes: without this each answer waits 40 ms for a delayed acknowledgement.
             "sun.net.httpserver.nodelay", "true");
 

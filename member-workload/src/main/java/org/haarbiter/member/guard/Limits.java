@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.haarbiter.member.MemberSettings;
+import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
 
 /** How often may be asked: in all, by each caller, and for one member or account. There is one in a process. For any thread. */
@@ -20,6 +21,9 @@ public final class Limits {
     private static final String ALL = "all";
     private static final String CALLER = "caller";
     private static final String ONE = "one";
+
+    /** The library keeps thousands of subjects, which anybody may choose. A longer one is refused later, as no member or account. */
+    private static final int LONGEST_SUBJECT = 1_000;
 
     /** Whoever isn't in the settings. */
     private static final String OTHERS = "-";
@@ -68,7 +72,7 @@ public final class Limits {
             if (!passes(ALL)) {
                 return "more than " + limits.all() + " requests a second in all";
             }
-            return subject.isEmpty() || passes(ONE, subject)
+            return subject.isEmpty() || passes(ONE, Printable.cut(subject, LONGEST_SUBJECT))
                     ? null
                     : "more than " + limits.one() + " requests a second for " + subject;
         } finally {

@@ -1,6 +1,7 @@
 package org.haarbiter.member.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -106,6 +107,14 @@ class MemberServerTest {
         // Latin-1: two such names would become one.
         refuses("(must be UTF-8", "GET", "/accounts/wechat/Andr%E9");
         refuses("?platform=", "GET", "/members?platform=");
+    }
+
+    /** The limits kept each path, and 800 of these took the service's heap. */
+    @Test
+    void aVeryLongRequestIsNotRead() {
+        assertThatThrownBy(() -> ask("GET", "/members/" + "7".repeat(300_000)).join())
+                .hasCauseInstanceOf(IOException.class);
+        refuses("member: '777", "GET", "/members/" + "7".repeat(5_000));
     }
 
     /** A web page that lets its own name lead here would otherwise read members' accounts. */
