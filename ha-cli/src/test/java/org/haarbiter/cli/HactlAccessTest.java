@@ -24,11 +24,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.logging.Logger;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.link.PortLimits;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
@@ -130,6 +135,30 @@ class HactlAccessTest {
         List<String> all = new ArrayList<>(List.of(arguments));
         all.addAll(List.of("--token-file", file.toString()));
         return hactl(all.toArray(String[]::new));
+    }
+
+    /** Netty quotes what isn't TLS in hexadecimal, which anybody reads back. */
+    @Test
+    void aTokenThatIsSentInTheClearStandsInNoLog() throws Exception {
+        BlockingQueue<String> lines = new LinkedBlockingQueue<>();
+        Logger log = Logger.getLogger(PortLimits.class.getName());
+        log.setFilter(line -> lines.add(line.getMessage()));
+        try {
+            Path file = directory.resolve("token");
+            write(file, TOKEN + "\n");
+            Result result = Result.of(
+                    directory,
+                    Map.of("HA_MASTERS", arbiter.address()),
+                    "",
+                    false,
+                    "status",
+                    "--token-file",
+                    file.toString());
+            assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
+            assertThat(lines.poll(1, TimeUnit.MINUTES)).endsWith("not an SSL/TLS record (TLS is set at one end only)");
+        } finally {
+            log.setFilter(null);
+        }
     }
 
     /** Whoever has its key, and its host, could otherwise be given the tokens of people who think that they ask a master there. */

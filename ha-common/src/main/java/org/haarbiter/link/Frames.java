@@ -15,6 +15,7 @@ import java.util.concurrent.RejectedExecutionException;
 import javax.net.ssl.SSLException;
 import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
 
 /** What both ends of the link do alike. */
@@ -75,7 +76,7 @@ final class Frames {
         for (Throwable cause = root.getCause(); cause != null; cause = cause.getCause()) {
             deepest = cause;
         }
-        return "TLS: " + text
+        return "TLS: " + Printable.withoutRecord(text)
                 + (deepest.getMessage() == null || text.contains(deepest.getMessage())
                         ? ""
                         : ": " + deepest.getMessage());

@@ -100,7 +100,7 @@ public final class PortLimits {
         Objects.requireNonNull(refused.get(reason)).increment();
         if (complaints.due(address, reason.word(), nowNanos)) {
             // What was asked for may stand in it.
-            LOG.warn("{}: refused to {}: {}", port, address, Printable.of(sentence));
+            LOG.warn("{}: refused to {}: {}", port, address, Printable.of(Printable.withoutRecord(sentence)));
         }
     }
 

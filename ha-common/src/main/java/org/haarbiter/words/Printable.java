@@ -1,7 +1,11 @@
 package org.haarbiter.words;
 
+import java.util.regex.Pattern;
+
 /** Texts of others that come to a terminal or a log: none may clear the screen, or write a line of its own there. */
 public final class Printable {
+    private static final Pattern RECORD = Pattern.compile("(not an SSL/TLS record): \\p{XDigit}*");
+
     private Printable() {}
 
     /** The same text with a {@code ?} for each control and formatting character; a line's end is one. */
@@ -33,6 +37,11 @@ public final class Printable {
             }
         }
         return clean == null ? text : clean.toString();
+    }
+
+    /** Without the bytes that Netty quotes of somebody who speaks in the clear to a port with TLS: they may hold his token. */
+    public static String withoutRecord(String text) {
+        return RECORD.matcher(text).replaceAll("$1 (TLS is set at one end only)");
     }
 
     /** The same text where it has no more characters than this, 4 or more; otherwise its beginning, and dots. */
