@@ -109,15 +109,18 @@ final class HostCheck {
                             && !words.contains(COMMAND)
                             && settings > 0
                             && settings < words.size()
-                            && isSame(Path.of(words.get(settings)), file);
+                            && isSame(process.pid(), Path.of(words.get(settings)), file);
                 });
     }
 
-    /** Of a relative path it isn't known from where it counts. */
-    private static boolean isSame(Path theirs, Path file) {
-        return theirs.isAbsolute()
-                ? theirs.normalize().equals(file.toAbsolutePath().normalize())
-                : theirs.endsWith(file.getFileName());
+    /** A relative path counts from the other process's directory. Where that can't be seen, the file's name must do. */
+    private static boolean isSame(long pid, Path theirs, Path file) {
+        Path from = Path.of("/proc", Long.toString(pid), "cwd");
+        try {
+            return Files.isSameFile(from.resolve(theirs), file);
+        } catch (IOException e) {
+            return !theirs.isAbsolute() && !Files.isReadable(from) && theirs.endsWith(file.getFileName());
+        }
     }
 
     /** What is missing of the server itself; the last look counts. */
