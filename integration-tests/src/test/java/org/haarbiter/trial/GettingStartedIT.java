@@ -102,8 +102,8 @@ class GettingStartedIT {
         play("redis", conf("ha-agent-redis.yaml"), Map.of("group", GROUP), (work, plans) -> {
             String page = page().substring(page().indexOf("\n## Redis"));
             StringBuilder settings = new StringBuilder();
-            Matcher lines = Pattern.compile("(?m)^ {7}((?!hactl)[a-z-]+ [^#\\n]+?)\\s*(?:#.*)?$")
-                    .matcher(page);
+            Matcher lines =
+                    Pattern.compile("(?m)^ {7}((?!hactl)(?:#|[a-z-]+) .+)$").matcher(page);
             while (lines.find()) {
                 settings.append(lines.group(1)).append('\n');
             }

@@ -703,7 +703,7 @@ final class GroupReading {
         List<String> nodes = arbiter.nodesOf(name, member, view.nowNanos());
         return nodes.isEmpty()
                 ? "nothing heard of its agent for " + duration
-                        + " (is ha-agent running there, and can it reach the masters?)"
+                        + " (is ha-agent running there, and can it reach the masters? Its log says why not)"
                 : "nobody has spoken for the cluster for " + duration
                         + ": it has elected no node, or the agent beside the elected one can't reach the masters (a cluster"
                         + " without an elected node counts as hung once it has lasted election-millis of its agents); of its nodes "
@@ -840,8 +840,9 @@ final class GroupReading {
                 ? List.of(unreached(speechless))
                 : early
                         ? List.of()
-                        : List.of("nothing was heard of its agent since " + facts.name()
-                                + " started (is ha-agent running there, and can it reach the masters?)");
+                        : List.of(
+                                "nothing was heard of its agent since " + facts.name()
+                                        + " started (is ha-agent running there, and can it reach the masters? Its log says why not)");
         return new MemberView(
                 member,
                 logged != null ? logged.site() : speechless != null ? speechless.site() : "",
@@ -974,9 +975,10 @@ final class GroupReading {
                         + " (look at its replication status: network, account, purged logs)");
             }
             if (!s.applying()) {
-                problems.add(
-                        "doesn't apply what it received (START REPLICA SQL_THREAD there, or look at its replication status"
-                                + " for the error)");
+                boolean sql = !group.positionKind().copiedByFollowing()
+                        && !group.positionKind().streamed();
+                problems.add("doesn't apply what it received (" + (sql ? "START REPLICA SQL_THREAD there, or " : "")
+                        + "look at its replication status for the error)");
             } else if (s.lagMillis() >= LAGGING_MILLIS) {
                 problems.add("is " + s.lagMillis() / 1000
                         + " s behind, and would have to catch up before it could take over (look there for a lock, a long"

@@ -323,7 +323,7 @@ public final class MasterNode implements AutoCloseable {
         return Access.everybody(hosts);
     }
 
-    /** Where there are no roles, and not only this host's users reach the port; null otherwise. */
+    /** Where there are no roles; null otherwise, and for a try on loopback without TLS. */
     static @Nullable String whoMayCommand(MasterSettings settings) {
         if (settings.access() != null) {
             return null;
@@ -332,11 +332,12 @@ public final class MasterNode implements AutoCloseable {
             return "whoever has a certificate of " + settings.tls().ca()
                     + " is an admin, but for agents and masters (access: {certificates: {NAME: admin}} gives roles)";
         }
-        return settings.own().admin().onLoopback()
+        return settings.tls() == null && settings.own().admin().onLoopback()
                 ? null
                 : "whoever reaches the admin port is an admin ("
-                        + (settings.tls() == null ? "set 'tls' and 'access'" : "set 'access', and tls: {admin: true}")
-                        + ", or use a loopback address)";
+                        + (settings.tls() == null
+                                ? "set 'tls' and 'access', or use a loopback address)"
+                                : "set 'access', and tls: {admin: true})");
     }
 
     /** Where clients of Redis Sentinel needn't log in, and not only this host's reach the port; null otherwise. */

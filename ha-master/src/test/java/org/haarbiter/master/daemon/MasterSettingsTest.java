@@ -125,6 +125,11 @@ class MasterSettingsTest {
         assertThat(MasterNode.whoMayCommand(read(MASTERS, "m1", ""))).contains("whoever reaches the admin port");
         assertThat(MasterNode.whoMayCommand(read(MASTERS, "m1", tls.replace("}", ", admin: false}"))))
                 .contains("whoever reaches the admin port", "tls: {admin: true}");
+        String local = MASTERS.replaceAll("admin: \"[^:]+:", "admin: \"127.0.0.1:");
+        assertThat(MasterNode.whoMayCommand(read(local, "m1", ""))).isNull();
+        assertThat(MasterNode.whoMayCommand(read(local, "m1", tls.replace("}", ", admin: false}"))))
+                .as("other users of the host reach loopback")
+                .contains("whoever reaches the admin port");
     }
 
     @Test

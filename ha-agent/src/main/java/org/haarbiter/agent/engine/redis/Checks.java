@@ -152,9 +152,12 @@ final class Checks {
                         info, live, said.get(2), modules(Link.text(said.get(3))), renamed(link, deadlineNanos), found);
                 if (settings.proving()
                         && !live.getOrDefault("tls-replication", "").equals("yes")) {
+                    found.add("replicas send their password and get all data in the clear"
+                            + " (tls-port and 'tls-replication yes': security.md, step 6)");
+                }
+                if (settings.tls() != null && !settings.tls().verifyHost()) {
                     found.add(
-                            "replicas send their password and get all data in the clear: the line 'tls-replication yes' on all"
-                                    + " servers of the group, whose 'address' then has the tls-port");
+                            "the agent gives its password to any server of the authority (server: {tls: {verify-host: true}})");
                 }
             }
             rights(link, found, obstacles, deadlineNanos);
