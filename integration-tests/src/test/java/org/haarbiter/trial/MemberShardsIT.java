@@ -6,9 +6,11 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -17,9 +19,12 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.lab.Host;
 import org.haarbiter.lab.ReplicatedGroup;
+import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.MemberSettings;
@@ -47,6 +52,7 @@ import picocli.CommandLine;
 /** What the transactions of the member service do on a real server: {@code BindingsTest} takes that for granted. */
 @Tag("servers")
 class MemberShardsIT {
+    private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final int PATIENCE_MILLIS = 10_000;
 
     /** More than the service has threads. */
@@ -164,6 +170,66 @@ class MemberShardsIT {
             assertThat(audit.repair(one)).as(planted).isEqualTo(one.kind() != Kind.HELD_BY_TWO);
             assertThat(audit.again(one)).as(planted).isEqualTo(one.kind() == Kind.HELD_BY_TWO ? one : null);
         }
+        Finding two = audit.run().get(0);
+        URI account = serve(settings, shards)
+                .resolve("/accounts/" + two.account().platform() + "/"
+                        + URLEncoder.encode(two.account().name(), StandardCharsets.UTF_8));
+        audit.unlockAllBut(audit.run());
+        assertThat(answer(account)).contains(" is locked: ");
+        assertThat(bindings.unbind(two.member(), two.account(), "gives-up").result())
+                .isEqualTo(Result.FREE);
+        audit.unlockAllBut(audit.run());
+        await("it has one member again", () -> answer(account).startsWith("{\"member\":"));
+    }
+
+    /** The cache of these settings is down all the time. */
+    @Test
+    void anAuditWhoseProcessDiesIsEndedByAnother() throws Exception {
+        SqlServer primary = primary("127.0.212.1");
+        MemberSettings settings = whole(primary);
+        Shards shards = opened(new Shards(settings, PATIENCE_MILLIS));
+        Bindings bindings = new Bindings(shards, MemberServer::unfinished);
+        assertThat(shards.create(1, "m1")).isEqualTo(1);
+        assertThat(bindings.bind(1, BERTA, "key-a").result()).isEqualTo(Result.BOUND);
+        shards.damage(settings.shards().ofAccount(BERTA), "DELETE FROM {}.owner");
+
+        ServerProcess first = service(18_081);
+        // It looks a second time after 15 s, before it mends anything.
+        await(
+                "the first one audits",
+                () -> primary.askRoot("SELECT COUNT(*) FROM member_0.job WHERE picked")
+                        .equals("1"));
+        ServerProcess second = service(18_082);
+        first.kill9();
+        first.awaitEnd(LIMIT);
+        assertThat(bindings.member(BERTA)).isNull();
+        await(
+                "the second one mends it",
+                () -> !primary.askRoot("SELECT COUNT(*) FROM member_0.finding WHERE kind='without-owner' AND mended")
+                        .equals("0"));
+        assertThat(bindings.member(BERTA)).isEqualTo(1);
+        assertThat(second.isAlive()).isTrue();
+    }
+
+    private ServerProcess service(int port) throws IOException {
+        Path file = Files.writeString(
+                work.resolve(port + ".yaml"),
+                Files.readString(work.resolve("member.yaml")).replace(":18080", ":" + port));
+        ServerProcess service = opened(new ServerProcess(
+                "member-" + port,
+                Host.here(),
+                List.of(Arena.launcher("member"), "--config", file.toString(), "--stream", "local", "serve"),
+                work.resolve(port + ".log")));
+        service.start();
+        return service;
+    }
+
+    private static void await(String what, Callable<Boolean> condition) throws Exception {
+        long end = System.nanoTime() + LIMIT.toNanos();
+        while (!condition.call()) {
+            assertThat(System.nanoTime() - end).as(what).isNegative();
+            LockSupport.parkNanos(100_000_000);
+        }
     }
 
     /** The service's threads, connections and turns are for all groups. */
@@ -226,11 +292,7 @@ class MemberShardsIT {
         assertThat(shards.create(2, "m2")).isEqualTo(1);
 
         // The first connection may be late on a busy machine; the primary answers then.
-        long end = System.nanoTime() + Duration.ofMinutes(1).toNanos();
-        while (!read(url, 1, 1).startsWith("replica") && System.nanoTime() - end < 0) {
-            LockSupport.parkNanos(100_000_000);
-        }
-        assertThat(read(url, 1, 1)).startsWith("replica").contains("\"version\":1");
+        await("the replica answers with its version", () -> read(url, 1, 1).matches("replica .*\"version\":1,.*"));
         assertThat(read(url, 1, 2)).startsWith("shard").contains("berta");
         assertThat(read(url, 2, 1)).startsWith("shard").contains("\"version\":1");
         replica.freeze();
@@ -244,6 +306,11 @@ class MemberShardsIT {
         Upkeep upkeep = opened(new Upkeep(settings, shards, bindings, copies, null));
         MemberServer server = opened(new MemberServer(settings, shards, bindings, copies, upkeep));
         return URI.create("http://" + server.address() + "/members/");
+    }
+
+    private String answer(URI what) throws IOException, InterruptedException {
+        return client.send(HttpRequest.newBuilder(what).build(), HttpResponse.BodyHandlers.ofString())
+                .body();
     }
 
     /** Who has answered, and what. */

@@ -460,11 +460,15 @@ public final class MemberMain implements Runnable {
             }
             List<Finding> mended = new ArrayList<>();
             List<Finding> left = new ArrayList<>();
-            for (Finding finding : audit.run()) {
+            List<Finding> found = audit.run();
+            if (repair) {
+                audit.unlockAllBut(found);
+            }
+            for (Finding finding : found) {
                 boolean done = repair && audit.repair(finding);
                 (done ? mended : left).add(finding);
                 lines.add(finding.kind().word() + " " + finding.account() + ", member " + finding.member()
-                        + (done ? ": mended" : ""));
+                        + (done ? ": mended" : repair ? ": locked until 'member repair'" : ""));
             }
             lines.add(mended.size() + left.size() + " accounts found, " + left.size() + " left as they are; "
                     + stale.size() + " stale in copies" + (repair ? ", mended" : "")

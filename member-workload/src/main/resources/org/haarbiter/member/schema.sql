@@ -37,7 +37,7 @@ CREATE TABLE IF NOT EXISTS {schema}.given_up (
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   KEY (member_id),
   KEY (at));
--- Which member has an account, or has reserved it (settled 0).
+-- Which member has an account, or has reserved it (settled 0). An audit locks one that two members have (settled 2).
 CREATE TABLE IF NOT EXISTS {schema}.owner (
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
@@ -47,6 +47,15 @@ CREATE TABLE IF NOT EXISTS {schema}.owner (
   reserved_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account),
   KEY (settled, reserved_at));
+-- What audits have found; only the first shard's is used.
+CREATE TABLE IF NOT EXISTS {schema}.finding (
+  platform VARCHAR(20) NOT NULL,
+  account VARCHAR(100) NOT NULL,
+  member_id BIGINT NOT NULL,
+  kind VARCHAR(20) NOT NULL,
+  mended BOOLEAN NOT NULL,
+  at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
+  PRIMARY KEY (platform, account, member_id, kind));
 -- Jobs that one instance of the service does for all, and who does them now.
 CREATE TABLE IF NOT EXISTS {schema}.job (
   task_name VARCHAR(100) NOT NULL,

@@ -7,6 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.copies.Copies;
 import org.haarbiter.member.copies.Copy;
@@ -231,11 +232,39 @@ public final class Audit {
     }
 
     /**
-     * Mends what can be mended by what the members' shards say.
+     * Mends what can be mended by what the members' shards say, and writes it into the table {@code finding}.
      *
-     * @return whether it was; an account with two members waits for a person
+     * @return whether it was mended; an account with two members is locked, and waits for a person
      */
     public boolean repair(Finding finding) throws ShardException {
+        boolean mended = mend(finding);
+        if (!mended) {
+            shards.lock(finding.account());
+        }
+        shards.record(finding.kind().word(), finding.account(), finding.member(), mended);
+        return mended;
+    }
+
+    /**
+     * Unlocks accounts that one of their two members has given up meanwhile.
+     *
+     * @param found by a whole {@link #run}
+     */
+    public void unlockAllBut(List<Finding> found) throws ShardException {
+        if (found.size() >= MOST) {
+            return;
+        }
+        Set<Account> wrong = found.stream().map(Finding::account).collect(Collectors.toSet());
+        for (Shard shard : settings.shards().shards()) {
+            for (Pair locked : shards.locked(shard)) {
+                if (!wrong.contains(locked.account())) {
+                    shards.own(locked.account(), locked.member(), locked.token());
+                }
+            }
+        }
+    }
+
+    private boolean mend(Finding finding) throws ShardException {
         switch (finding.kind()) {
             case FOR_NOBODY -> bindings.settle(finding.account());
             case WITHOUT_OWNER -> {

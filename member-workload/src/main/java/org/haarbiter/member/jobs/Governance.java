@@ -105,13 +105,8 @@ public final class Governance implements AutoCloseable {
 
     private void run() {
         try {
-            // A request that is under way looks the same; to put the newest version again harms nobody.
-            AtomicInteger stale = new AtomicInteger();
-            audit.stale(one -> {
-                audit.repair(one);
-                return stale.incrementAndGet() > 0;
-            });
             List<Finding> first = audit.run();
+            audit.unlockAllBut(first);
             Map<String, Integer> left = new TreeMap<>();
             for (Kind kind : Kind.values()) {
                 left.put(kind.word(), 0);
@@ -130,6 +125,13 @@ public final class Governance implements AutoCloseable {
                 }
             }
             left.forEach((kind, count) -> FOUND.labels(kind).set(count));
+            // Last, so that a copy which is down doesn't keep the accounts from being looked at.
+            // A request that is under way looks the same; to put the newest version again harms nobody.
+            AtomicInteger stale = new AtomicInteger();
+            audit.stale(one -> {
+                audit.repair(one);
+                return stale.incrementAndGet() > 0;
+            });
             LOG.info(
                     "audit: {} accounts and {} copies of members looked wrong; left as they are: {}",
                     first.size(),

@@ -88,6 +88,11 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     private static final int GATHERED = 10_000;
     private static final int AT_A_TIME = 500;
 
+    /** In the column {@code settled} of {@code owner}. */
+    private static final int LOCKED = 2;
+
+    private static final String ALL_LOCKED =
+            "SELECT platform, account, member_id, token FROM {}.owner WHERE settled=" + LOCKED;
     private static final String BEGIN = "START TRANSACTION";
     private static final String LOCK = BEGIN + ";SELECT version FROM {}.member WHERE member_id=? FOR UPDATE";
 
@@ -589,6 +594,50 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         }
         own(account, member, token);
         return true;
+    }
+
+    /** Until {@link #own} nobody is told whose this account is. */
+    public void lock(Account account) throws ShardException {
+        Shard shard = settings.shards().ofAccount(account);
+        Object unused = ask(
+                shard,
+                connection -> change(
+                        connection,
+                        shard,
+                        "UPDATE {}.owner SET settled=" + LOCKED + " WHERE platform=? AND account=?",
+                        account.platform(),
+                        account.name()));
+    }
+
+    /** Whether an audit has {@link #lock locked} it. */
+    public boolean locked(Account account) throws ShardException {
+        return !pairs(
+                        settings.shards().ofAccount(account),
+                        ALL_LOCKED + " AND platform=? AND account=?",
+                        account.platform(),
+                        account.name())
+                .isEmpty();
+    }
+
+    /** The accounts of a shard that are {@link #lock locked}. */
+    public List<Pair> locked(Shard shard) throws ShardException {
+        return pairs(shard, ALL_LOCKED);
+    }
+
+    /** Keeps what an audit has found in the first shard, for people. The same finding again replaces the one before. */
+    public void record(String kind, Account account, long member, boolean mended) throws ShardException {
+        Shard first = settings.shards().shards().get(0);
+        Object unused = ask(
+                first,
+                connection -> change(
+                        connection,
+                        first,
+                        "REPLACE INTO {}.finding (platform, account, member_id, kind, mended) VALUES (?, ?, ?, ?, ?)",
+                        account.platform(),
+                        account.name(),
+                        member,
+                        kind,
+                        mended));
     }
 
     // The member's shard.
