@@ -252,6 +252,9 @@ public final class Choice {
     private static @Nullable Heard returned(View view, List<Heard> sealed, Phase.Sealing sealing) {
         Group group = view.adopted();
         Heard given = view.heardOf(group.primary());
+        // Whatever a restart took from a MySQL or MariaDB server, its position shows whether it has all that is needed.
+        boolean positionsTell = !group.positionKind().copiedByFollowing()
+                && !group.positionKind().streamed();
         List<Heard> whole = new ArrayList<>();
         for (Member member : group.members().values()) {
             Heard heard = view.heardOf(member.name());
@@ -261,7 +264,7 @@ public final class Choice {
                     || heard.sighting().rebuilding()
                     || !heard.fenced(group.epoch())
                     || heard.sighting().sealedEpoch() != group.epoch()
-                    || !heard.sighting().historyComplete()
+                    || !(heard.sighting().historyComplete() || positionsTell)
                     || !mayBeAgain(view, heard, sealing)
                     || !coversAll(view, heard.received(), sealed)
                     || !heard.received().covers(group.positionKind().parse(group.floor()))) {
@@ -449,6 +452,7 @@ public final class Choice {
         return view.in(ServerState.RUNNING, name)
                 && (sealing.target() == null
                         ? Suitability.forbidden(view, view.adopted().member(name)) == null
+                                && !Stuck.givenUp(view, heard, sealing)
                         : sealing.target().equals(name));
     }
 

@@ -8,6 +8,7 @@ import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Hold;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.ServerState;
@@ -43,6 +44,15 @@ final class Stuck {
                         Trigger.CANDIDATE_LOST,
                         "candidate " + group.primary() + " can't open: " + why + "; " + other + " could",
                         null);
+    }
+
+    /** The candidate before, while it is as stuck as it was: if it were chosen again, it would be given up again, without end. */
+    static boolean givenUp(View view, Heard heard, Phase.Sealing sealing) {
+        Group group = view.adopted();
+        return sealing.trigger() == Trigger.CANDIDATE_LOST
+                && heard.sighting().member().equals(group.primary())
+                && !heard.applied().covers(group.positionKind().parse(group.floor()))
+                && readyToOpen(view, heard) != null;
     }
 
     /** Another member that has applied all that a primary must have; null for nobody. */
