@@ -201,7 +201,7 @@ public final class MemberBench implements Callable<Integer> {
                     "SET GLOBAL table_definition_cache=20000",
                     "SET GLOBAL table_open_cache=20000",
                     "SET GLOBAL innodb_buffer_pool_size=268435456",
-                    "DO innodb_set_open_files_limit(" + (1_000 + most * (TABLES.length + 1)) + ")");
+                    "DO innodb_set_open_files_limit(" + (1_000 + most * (TABLES.length + 2)) + ")");
         }
         List<ServerProcess> services = new ArrayList<>();
         try {

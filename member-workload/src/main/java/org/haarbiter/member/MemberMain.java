@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.Security;
@@ -152,7 +153,7 @@ public final class MemberMain implements Runnable {
                 .setExecutionExceptionHandler((failure, line, parsed) -> {
                     System.err.println("member: " + failure.getMessage()
                             + (failure instanceof NoSuchFileException ? " (there is no such file)" : ""));
-                    if (failure instanceof SettingsException) {
+                    if (failure instanceof SettingsException || failure instanceof NoSuchFileException) {
                         return USAGE;
                     }
                     if (failure instanceof ShardException
@@ -404,6 +405,9 @@ public final class MemberMain implements Runnable {
         say(seen, seen.sentence());
         if (plant != null) {
             int unused = patiently((settings, shards, bindings, copies) -> {
+                if (plant == Damage.Kind.STALE && copies.all().isEmpty()) {
+                    throw wrong("--plant stale (needs 'caches' or 'search' in the settings)");
+                }
                 System.err.println("member: planted: " + new Damage(settings, shards).plant(plant));
                 return 0;
             });
@@ -422,6 +426,9 @@ public final class MemberMain implements Runnable {
                             description = "For the service to end what requests that died had begun (default: 20).")
                     int wait)
             throws ShardException, CopyException, IOException, InterruptedException {
+        if (Files.size(ledger) == 0) {
+            throw wrong("--ledger " + ledger + " is empty (must be what 'member load' has written)");
+        }
         return patiently((settings, shards, bindings, copies) -> {
             Verdict verdict = Verdict.of(
                     ledger,
@@ -467,11 +474,14 @@ public final class MemberMain implements Runnable {
             for (Finding finding : found) {
                 boolean done = repair && audit.repair(finding);
                 (done ? mended : left).add(finding);
-                lines.add(finding.kind().word() + " " + finding.account() + ", member " + finding.member()
+                Bindings.Owner owner = done ? null : shards.owner(finding.account());
+                String other =
+                        owner == null || owner.member() == finding.member() ? "" : " and member " + owner.member();
+                lines.add(finding.kind().word() + " " + finding.account() + ", member " + finding.member() + other
                         + (done ? ": mended" : repair ? ": locked until 'member repair'" : ""));
             }
             lines.add(mended.size() + left.size() + " accounts found, " + left.size() + " left as they are; "
-                    + stale.size() + " stale in copies" + (repair ? ", mended" : "")
+                    + stale.size() + " stale in copies" + (repair && !stale.isEmpty() ? ", mended" : "")
                     + (Math.max(stale.size(), mended.size() + left.size()) < Audit.MOST
                             ? ""
                             : "; there may be more: run this again"));
@@ -490,7 +500,7 @@ public final class MemberMain implements Runnable {
                     long keep,
             @Option(names = "--take-from", required = true, paramLabel = "MEMBER", description = "Who has it, too.")
                     long other,
-            @Option(names = "--reason", required = true, description = "For the service's log.") String reason)
+            @Option(names = "--reason", required = true, description = "For the table 'finding'.") String reason)
             throws ShardException, CopyException, IOException, InterruptedException {
         String problem = Account.problem(platform, name);
         if (problem != null || keep == other) {
@@ -507,6 +517,9 @@ public final class MemberMain implements Runnable {
             if (!shards.restore(account, keep)) {
                 throw wrong(account + " belongs to a third member, or is being bound ('member audit' says to whom)");
             }
+            shards.unlock(account);
+            shards.record(
+                    Audit.Kind.HELD_BY_TWO.word(), account, other, true, "member " + keep + " keeps it: " + reason);
             say(account, account + " is member " + keep + "'s alone: " + reason);
             return 0;
         });

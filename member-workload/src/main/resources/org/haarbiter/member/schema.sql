@@ -54,6 +54,7 @@ CREATE TABLE IF NOT EXISTS {schema}.finding (
   member_id BIGINT NOT NULL,
   kind VARCHAR(20) NOT NULL,
   mended BOOLEAN NOT NULL,
+  reason MEDIUMTEXT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account, member_id, kind));
 -- Jobs that one instance of the service does for all, and who does them now.

@@ -160,6 +160,9 @@ public final class MemberServer implements AutoCloseable {
         try {
             said = answer(exchange, path, call);
         } catch (Refused e) {
+            if (e.status == 429 || e.status == 503) {
+                exchange.getResponseHeaders().set("Retry-After", "1");
+            }
             said = said(e.status, Map.of("error", String.valueOf(e.getMessage())));
         } catch (ShardException e) {
             LOG.info("{} {}: {}", exchange.getRequestMethod(), exchange.getRequestURI(), e.getMessage());
@@ -220,7 +223,6 @@ public final class MemberServer implements AutoCloseable {
                 "/", path.subList(1, Math.min(path.size(), path.get(0).equals("members") ? 2 : 3)));
         String beyond = limits.beyond(caller, subject);
         if (beyond != null) {
-            exchange.getResponseHeaders().set("Retry-After", "1");
             throw new Refused(429, beyond);
         }
         return switch (call) {

@@ -238,10 +238,11 @@ public final class Audit {
      */
     public boolean repair(Finding finding) throws ShardException {
         boolean mended = mend(finding);
-        if (!mended) {
+        // An account that changed hands during the audit looks the same, once.
+        if (!mended && again(finding) != null) {
             shards.lock(finding.account());
         }
-        shards.record(finding.kind().word(), finding.account(), finding.member(), mended);
+        shards.record(finding.kind().word(), finding.account(), finding.member(), mended, "audit");
         return mended;
     }
 
@@ -258,7 +259,7 @@ public final class Audit {
         for (Shard shard : settings.shards().shards()) {
             for (Pair locked : shards.locked(shard)) {
                 if (!wrong.contains(locked.account())) {
-                    shards.own(locked.account(), locked.member(), locked.token());
+                    shards.unlock(locked.account());
                 }
             }
         }

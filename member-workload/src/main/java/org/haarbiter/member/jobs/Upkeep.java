@@ -137,15 +137,10 @@ public final class Upkeep implements AutoCloseable {
             try {
                 Set<Long> some = new LinkedHashSet<>(List.of(members.take()));
                 int unused = members.drainTo(some, TOLD_AT_ONCE);
-                long began = System.nanoTime();
-                List<Entry> now = new ArrayList<>();
                 // One shard that fails over doesn't keep the others' changes back.
                 some.stream()
                         .collect(Collectors.groupingBy(settings.shards()::ofMember))
-                        .forEach((shard, its) -> now.addAll(entriesOf(shard, its)));
-                if (System.nanoTime() - began < FILL_LIMIT_NANOS) {
-                    to.accept(now);
-                }
+                        .forEach((shard, its) -> tell(shard, its, to));
             } catch (InterruptedException e) {
                 return;
             } catch (RuntimeException e) {
@@ -154,12 +149,16 @@ public final class Upkeep implements AutoCloseable {
         }
     }
 
-    private List<Entry> entriesOf(Shard shard, List<Long> members) {
+    private void tell(Shard shard, List<Long> members, Consumer<List<Entry>> to) {
+        long began = System.nanoTime();
         try {
-            return shards.members(shard, members).stream().map(Entry::of).toList();
+            List<Entry> now =
+                    shards.members(shard, members).stream().map(Entry::of).toList();
+            if (System.nanoTime() - began < FILL_LIMIT_NANOS) {
+                to.accept(now);
+            }
         } catch (ShardException e) {
             LOG.info("copies hear later of some changes in {}: {}", shard, e.getMessage());
-            return List.of();
         }
     }
 

@@ -96,7 +96,7 @@ public final class Load {
         public String sentence() {
             return String.format(
                     "%,d bindings acknowledged, %,d requests refused, %,d unknown; longest time without one: %,d ms;"
-                            + " %s; before it: %s; a second after it: %s;"
+                            + " %s; before that time: %s; from a second after it: %s;"
                             + " %,d reads, %.1f %% of them from a cache, %,d older than the client's own last write,"
                             + " %,d older than it had asked for; asked again: %s",
                     acknowledged,
@@ -163,9 +163,12 @@ public final class Load {
 
     /** Runs for the time, and waits for what is under way. Each end stands in the ledger at once: who judges it needs no load that ended well. */
     public Summary run(Path ledger) throws IOException, InterruptedException {
+        String name = UUID.randomUUID().toString().substring(0, 8);
+        // First, so that an earlier ledger stays where the service can't be reached.
+        List<Long> members = members(name, Math.max(20, rate * (int) time.toSeconds() / 10));
         try (BufferedWriter out = Files.newBufferedWriter(ledger)) {
             this.ledger = out;
-            sendAll();
+            sendAll(name, members);
         }
         IOException problem = unwritten;
         if (problem != null) {
@@ -174,9 +177,7 @@ public final class Load {
         return summary(List.copyOf(entries));
     }
 
-    private void sendAll() throws IOException, InterruptedException {
-        String name = UUID.randomUUID().toString().substring(0, 8);
-        List<Long> members = members(name, Math.max(20, rate * (int) time.toSeconds() / 10));
+    private void sendAll(String name, List<Long> members) throws InterruptedException {
         Random random = new Random();
         long start = System.nanoTime();
         long count = rate * time.toMillis() / 1_000;
@@ -309,7 +310,13 @@ public final class Load {
                 .build();
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_SECONDS);
         while (true) {
-            HttpResponse<String> made = client.send(wanted, HttpResponse.BodyHandlers.ofString());
+            HttpResponse<String> made;
+            try {
+                made = client.send(wanted, HttpResponse.BodyHandlers.ofString());
+            } catch (IOException e) {
+                throw new IOException(
+                        service + " can't be reached: " + cause(e) + " (is 'member serve' running there?)", e);
+            }
             if (made.statusCode() == OK) {
                 return JSON.readTree(made.body()).path("member").asLong();
             }

@@ -516,7 +516,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     public void own(Account account, long member, String token) {
         later(
                 settings.shards().ofAccount(account),
-                "UPDATE {}.owner SET settled=1 WHERE platform=? AND account=? AND token=? AND member_id=?",
+                "UPDATE {}.owner SET settled=1 WHERE platform=? AND account=? AND token=? AND member_id=? AND settled=0",
                 account.platform(),
                 account.name(),
                 token,
@@ -596,17 +596,20 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return true;
     }
 
-    /** Until {@link #own} nobody is told whose this account is. */
+    /** Until {@link #unlock} nobody is told whose this account is. */
     public void lock(Account account) throws ShardException {
+        changeOwner(account, "settled=" + LOCKED + " WHERE");
+    }
+
+    /** Does nothing where it isn't locked. */
+    public void unlock(Account account) throws ShardException {
+        changeOwner(account, "settled=1 WHERE settled=" + LOCKED + " AND");
+    }
+
+    private void changeOwner(Account account, String how) throws ShardException {
         Shard shard = settings.shards().ofAccount(account);
-        Object unused = ask(
-                shard,
-                connection -> change(
-                        connection,
-                        shard,
-                        "UPDATE {}.owner SET settled=" + LOCKED + " WHERE platform=? AND account=?",
-                        account.platform(),
-                        account.name()));
+        String sql = "UPDATE {}.owner SET " + how + " platform=? AND account=?";
+        Object unused = ask(shard, connection -> change(connection, shard, sql, account.platform(), account.name()));
     }
 
     /** Whether an audit has {@link #lock locked} it. */
@@ -625,19 +628,20 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     }
 
     /** Keeps what an audit has found in the first shard, for people. The same finding again replaces the one before. */
-    public void record(String kind, Account account, long member, boolean mended) throws ShardException {
+    public void record(String kind, Account account, long member, boolean mended, String reason) throws ShardException {
         Shard first = settings.shards().shards().get(0);
         Object unused = ask(
                 first,
                 connection -> change(
                         connection,
                         first,
-                        "REPLACE INTO {}.finding (platform, account, member_id, kind, mended) VALUES (?, ?, ?, ?, ?)",
+                        "REPLACE INTO {}.finding (platform, account, member_id, kind, mended, reason) VALUES (?, ?, ?, ?, ?, ?)",
                         account.platform(),
                         account.name(),
                         member,
                         kind,
-                        mended));
+                        mended,
+                        reason));
     }
 
     // The member's shard.

@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.copies.Copies;
 import org.haarbiter.member.core.Bindings;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** What the service answers without any shard: its one group has a server that takes connections, and never says a word. */
 class MemberServerTest {
@@ -107,6 +109,20 @@ class MemberServerTest {
         // Latin-1: two such names would become one.
         refuses("(must be UTF-8", "GET", "/accounts/wechat/Andr%E9");
         refuses("?platform=", "GET", "/members?platform=");
+    }
+
+    /** A verdict over an empty ledger would be true whatever has happened. */
+    @Test
+    void aLoadThatReachesNobodyLeavesTheLedgerAndAnEmptyOneIsNotJudged() throws IOException {
+        String ledger =
+                Files.writeString(directory.resolve("ledger"), "earlier").toString();
+        assertThat(new CommandLine(new MemberMain()).execute("load", "--url", "http://127.0.0.1:1", "--ledger", ledger))
+                .isNotZero();
+        assertThat(Path.of(ledger)).hasContent("earlier");
+        Files.writeString(Path.of(ledger), "");
+        String settings = directory.resolve("member.yaml").toString();
+        assertThat(new CommandLine(new MemberMain()).execute("--config", settings, "verify", "--ledger", ledger))
+                .isEqualTo(CommandLine.ExitCode.USAGE);
     }
 
     /** The limits kept each path, and 800 of these took the service's heap. */
