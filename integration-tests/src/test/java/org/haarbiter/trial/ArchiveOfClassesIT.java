@@ -9,15 +9,18 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The master's package starts two masters while it is installed, as the user who can read the real master's key. */
+@Tag("servers")
 class ArchiveOfClassesIT {
     private static final Pattern ADMIN_PORT = Pattern.compile("admin: \"127.0.0.1:([0-9]+)\"");
 
@@ -45,7 +48,7 @@ class ArchiveOfClassesIT {
     /** How the first master's answer begins; null while it doesn't listen. */
     private static @Nullable String askInTheClear(Process script) {
         Path settings = script.descendants()
-                .flatMap(process -> process.info().arguments().stream().flatMap(java.util.Arrays::stream))
+                .flatMap(process -> process.info().arguments().stream().flatMap(Arrays::stream))
                 .filter(argument -> argument.endsWith("m1/ha-master.yaml"))
                 .map(Path::of)
                 .findAny()
