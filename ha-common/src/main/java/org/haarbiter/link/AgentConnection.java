@@ -101,6 +101,11 @@ public final class AgentConnection {
         return rules == null ? remote : names;
     }
 
+    /** What its certificate names; nothing before that is proved, and without TLS. */
+    CertificateNames names() {
+        return names;
+    }
+
     /** Whether its certificate is that of a process at this host; true without TLS, where nothing is proved. */
     public boolean at(String host) {
         return rules == null || names.at(host);

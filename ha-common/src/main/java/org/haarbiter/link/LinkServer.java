@@ -262,7 +262,8 @@ public final class LinkServer implements AutoCloseable {
         }
 
         private void refused(PortLimits.Reason reason, String sentence) {
-            entrance.limits().refused(reason, agent.remote().host(), agent + ": " + sentence, ticker.nanos());
+            entrance.limits()
+                    .refused(reason, agent.remote().host(), agent.names(), agent + ": " + sentence, ticker.nanos());
         }
 
         private void closeIdle(ChannelHandlerContext context) {

@@ -97,8 +97,13 @@ public final class PortLimits {
 
     /** Counts a refusal, and logs it unless that address was told of for the same reason within the last minute. */
     public void refused(Reason reason, String address, String sentence, long nowNanos) {
+        refused(reason, address, CertificateNames.NONE, sentence, nowNanos);
+    }
+
+    /** The same of somebody who has proved who he is: what others at his address do must not hide him. */
+    void refused(Reason reason, String address, CertificateNames who, String sentence, long nowNanos) {
         Objects.requireNonNull(refused.get(reason)).increment();
-        if (complaints.due(address, reason.word(), nowNanos)) {
+        if (complaints.due(address, reason.word() + " " + who, nowNanos)) {
             // What was asked for may stand in it.
             LOG.warn("{}: refused to {}: {}", port, address, Printable.of(Printable.withoutRecord(sentence)));
         }
