@@ -417,7 +417,6 @@ public final class MariadbEngine extends SqlEngine {
         boolean cut = false;
         long patience = resets() && now != null ? ASK_NANOS : Math.max(0, readersNanos - began);
         while (true) {
-            SqlProblem unanswered;
             try {
                 return stopInput(Math.min(deadline, System.nanoTime() + patience));
             } catch (SqlProblem e) {
@@ -427,7 +426,6 @@ public final class MariadbEngine extends SqlEngine {
                 if (e.kind() != SqlProblem.Kind.NO_ANSWER || System.nanoTime() - deadline >= 0) {
                     throw failed(aim, e);
                 }
-                unanswered = e;
             }
             Endpoint source = now == null ? null : now.source();
             if (source != null) {
@@ -435,7 +433,6 @@ public final class MariadbEngine extends SqlEngine {
             }
             if (!cut && System.nanoTime() - readersNanos >= 0) {
                 cut = true;
-                cuttingReaders(unanswered);
                 cutClients(server(), System.nanoTime() + CUT_NANOS);
             }
             patience = resets() && now != null ? RESET_NANOS : Math.max(0, deadline - System.nanoTime());

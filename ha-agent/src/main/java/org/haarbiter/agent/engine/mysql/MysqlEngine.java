@@ -388,7 +388,6 @@ public final class MysqlEngine extends SqlEngine {
             if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
                 throw e;
             }
-            cuttingReaders(e);
         }
         attempt(
                 "cutting readers, of whom one may hold up replication",

@@ -1187,11 +1187,6 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** Whoever loses a backup or a report by this must find the reason in the log. */
-    static void cuttingReaders(SqlProblem unanswered) {
-        LOG.warn("stopping replication: {}; clients are cut, since one may hold a lock", unanswered.getMessage());
-    }
-
     /** The process that commands are for. */
     @Override
     public final void kill() throws EngineException {
