@@ -29,6 +29,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Asks the masters' admin API, as programs do. One thread. */
 public final class ArbiterApi {
+    private static final long CALM_NANOS = 2_000_000_000L;
+    private static final long CALM_LIMIT_NANOS = 30_000_000_000L;
     private static final int TIMEOUT_MILLIS = 2_000;
     private static final long PAUSE_NANOS = 50_000_000;
 
@@ -99,6 +101,23 @@ public final class ArbiterApi {
     /** Waits until all members are there, healthy, with commits waiting for as many acknowledgements as they should. */
     public void awaitWhole(String group, int members, Duration limit) {
         await(group, "is whole", limit, g -> whole(g, members));
+    }
+
+    /**
+     * Until all groups have been ok for two seconds, and for half a minute at most. A new group looks whole for a moment before its replicas
+     * are set up anew.
+     */
+    public void awaitCalm() {
+        long began = System.nanoTime();
+        long since = began;
+        while (System.nanoTime() - since < CALM_NANOS && System.nanoTime() - began < CALM_LIMIT_NANOS) {
+            LockSupport.parkNanos(100_000_000);
+            StatusView status = status();
+            if (status == null
+                    || !status.groups().stream().allMatch(group -> group.state().equals("ok"))) {
+                since = System.nanoTime();
+            }
+        }
     }
 
     /** True once the group is whole, false as soon as a member stays away from it for what only that one has. */

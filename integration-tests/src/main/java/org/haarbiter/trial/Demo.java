@@ -144,6 +144,7 @@ public final class Demo implements Callable<Integer> {
             // Its replicas are on their way to it, and a cluster isn't promoted before it was compared with the
             // primary.
             arena.api().awaitWhole(Arena.GROUP, arena.plan().members(), START_LIMIT);
+            arena.api().awaitCalm();
             show(arena, "status");
             say("a client writes " + rate + (engine.isSql() ? " rows" : clusters ? " documents" : " keys") + " a second"
                     + (waitFor > 0 ? ", each with WAIT " + waitFor + "," : "") + " through " + arena.writeName()

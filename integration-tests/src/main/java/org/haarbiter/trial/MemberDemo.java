@@ -131,6 +131,7 @@ public final class MemberDemo implements Callable<Integer> {
             Demo.say("the primary goes to the south, which will be lost");
             fleet.lead(LOST_SITE);
         }
+        fleet.arena().api().awaitCalm();
         Hactl.run(fleet.arena(), "status");
         Demo.say("clients bind " + MemberFleet.RATE + " accounts a second and read twice as many members, for "
                 + SECONDS + " s, at " + fleet.url());
