@@ -93,4 +93,9 @@ public enum PositionKind {
             case STREAM_OFFSETS -> StreamOffsets.parse(text);
         };
     }
+
+    /** Positions name transactions, as in MySQL and MariaDB: they show what a server holds, also after a restart. */
+    public boolean ofTransactions() {
+        return !copiedByFollowing() && !streamed();
+    }
 }

@@ -975,8 +975,7 @@ final class GroupReading {
                         + " (look at its replication status: network, account, purged logs)");
             }
             if (!s.applying()) {
-                boolean sql = !group.positionKind().copiedByFollowing()
-                        && !group.positionKind().streamed();
+                boolean sql = group.positionKind().ofTransactions();
                 problems.add("doesn't apply what it received (" + (sql ? "START REPLICA SQL_THREAD there, or " : "")
                         + "look at its replication status for the error)");
             } else if (s.lagMillis() >= LAGGING_MILLIS) {

@@ -253,8 +253,7 @@ public final class Choice {
         Group group = view.adopted();
         Heard given = view.heardOf(group.primary());
         // Whatever a restart took from a MySQL or MariaDB server, its position shows whether it has all that is needed.
-        boolean positionsTell = !group.positionKind().copiedByFollowing()
-                && !group.positionKind().streamed();
+        boolean positionsTell = group.positionKind().ofTransactions();
         List<Heard> whole = new ArrayList<>();
         for (Member member : group.members().values()) {
             Heard heard = view.heardOf(member.name());
