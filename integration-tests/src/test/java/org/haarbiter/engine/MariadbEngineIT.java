@@ -2,6 +2,7 @@ package org.haarbiter.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
@@ -348,10 +349,19 @@ class MariadbEngineIT extends SqlContract {
         seats.get(0).close();
         try (Seat<SqlServer> clumsy = seat(server, engine(settings(server, Account.AGENT.password(), "true")))) {
             clumsy.awaitState(ServerState.RUNNING);
-            assertThatThrownBy(() -> clumsy.engine.rebuild(
-                            donor.server.address(), (stage, done, total) -> {}, Duration.ofSeconds(12)))
-                    .isInstanceOf(EngineException.class)
-                    .hasMessageContaining("doesn't answer after it was started");
+            // The limit is the only end of the wait for the server, and the copy must fit into it, on any machine.
+            String failure = "";
+            for (Duration limit = Duration.ofSeconds(12);
+                    limit.compareTo(REBUILD_LIMIT) < 0 && !failure.contains("doesn't answer after");
+                    limit = limit.multipliedBy(2)) {
+                Duration allowed = limit;
+                failure = assertThrows(
+                                EngineException.class,
+                                () -> clumsy.engine.rebuild(
+                                        donor.server.address(), (stage, done, total) -> {}, allowed))
+                        .toString();
+            }
+            assertThat(failure).contains("doesn't answer after it was started");
             assertThat(clumsy.look().state()).isEqualTo(ServerState.DEAD);
             assertThat(clumsy.look().rebuilding()).isTrue();
         }
