@@ -10,11 +10,12 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Lets threads wait behind others for a processor: setpriority(2), for which Java 17 has no words. Any thread. */
+/** Sets which threads go first where processors are busy: setpriority(2), for which Java 17 has no words. Any thread. */
 public final class Niceness {
     private static final Logger LOG = LoggerFactory.getLogger(Niceness.class);
     private static final int PRIO_PROCESS = 0;
     private static final int ESRCH = 3;
+    private static final int LEAST_NICE = -20;
 
     /** Everybody else goes first: the highest niceness there is. */
     public static final int NICEST = 19;
@@ -51,8 +52,27 @@ public final class Niceness {
      */
     public static void set(long pid, int niceness) throws IOException {
         for (String thread : threads(pid)) {
-            set(thread, niceness);
+            setThread(Integer.parseInt(thread), niceness);
         }
+    }
+
+    /**
+     * The niceness of one thread.
+     *
+     * @param thread as the kernel numbers it: a process's first one has its pid; 0 for the caller's
+     * @throws IOException where there is none
+     */
+    public static int of(int thread) throws IOException {
+        try {
+            return LibC.getpriority(PRIO_PROCESS, thread);
+        } catch (LastErrorException e) {
+            throw new IOException("the niceness of thread " + thread + " isn't known: errno " + e.getErrorCode(), e);
+        }
+    }
+
+    /** The niceness with three times the caller's share of a busy processor, or the least there is. */
+    public static int aheadOfCaller() throws IOException {
+        return Math.max(of(0) - BEHIND_OTHERS, LEAST_NICE);
     }
 
     private static String[] threads(long pid) {
@@ -60,9 +80,10 @@ public final class Niceness {
         return threads == null ? new String[0] : threads;
     }
 
-    private static void set(String thread, int niceness) throws IOException {
+    /** As {@link #set}, of one thread. */
+    public static void setThread(int thread, int niceness) throws IOException {
         try {
-            LibC.setpriority(PRIO_PROCESS, Integer.parseInt(thread), niceness);
+            LibC.setpriority(PRIO_PROCESS, thread, niceness);
         } catch (LastErrorException e) {
             if (e.getErrorCode() != ESRCH) {
                 throw new IOException(
@@ -79,10 +100,10 @@ public final class Niceness {
     public static void lowerCompilers() {
         try {
             long pid = ProcessHandle.current().pid();
-            int ofThisThread = LibC.getpriority(PRIO_PROCESS, 0);
+            int ofThisThread = of(0);
             for (String thread : threads(pid)) {
                 if (COMPILERS.contains(name(pid, thread))) {
-                    set(thread, Math.min(ofThisThread + BEHIND_OTHERS, NICEST));
+                    setThread(Integer.parseInt(thread), Math.min(ofThisThread + BEHIND_OTHERS, NICEST));
                 }
             }
         } catch (IOException e) {

@@ -2,6 +2,7 @@ package org.haarbiter.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -41,6 +42,7 @@ import org.haarbiter.lab.Servers;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
+import org.haarbiter.process.Niceness;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
@@ -311,6 +313,41 @@ class RedisEngineIT extends EngineContract<RedisServer> {
         }
         assertThat(seat.deaths.poll(10, TimeUnit.SECONDS)).isNotNull();
         assertThat(seat.look().state()).isEqualTo(ServerState.DEAD);
+    }
+
+    /** Others go before it on its processor, as agents do that start on its host. It would have no turn for seconds. */
+    @Test
+    void aServerThatIsStarvedOfProcessorTimeIsFencedAndNotKilled() throws Exception {
+        assumeTrue("root".equals(System.getProperty("user.name")), "needs root, to let a server go before others");
+        seats(1);
+        Seat<RedisServer> seat = seats.get(0);
+        seat.engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
+        assertThat(seat.look().writable()).isTrue();
+        int pid = (int) seat.server.pid();
+        assertThat(new ProcessBuilder("taskset", "-pc", "0", Integer.toString(pid))
+                        .start()
+                        .waitFor())
+                .isZero();
+        Niceness.setThread(pid, Niceness.NICEST);
+        List<Process> others = new ArrayList<>();
+        try (Jedis client = seat.server.connect(Account.ROOT)) {
+            for (int i = 0; i < 8; i++) {
+                others.add(
+                        new ProcessBuilder("taskset", "-c", "0", "bash", "-c", "while [ $SECONDS -lt 30 ]; do :; done")
+                                .start());
+            }
+            // Who has just had a turn waits longest for the next.
+            client.getConnection().sendCommand(Protocol.Command.EVAL, "for i=1,1000000 do end", "0");
+            client.getConnection().getMany(0);
+            LockSupport.parkNanos(500_000_000);
+            long end = System.nanoTime() + 1_000_000_000;
+            seat.engine.fence(Seat.LIMIT, () -> Math.max(0, end - System.nanoTime()));
+        } finally {
+            others.forEach(Process::destroyForcibly);
+        }
+        assertThat(seat.awaitState(ServerState.RUNNING).writable()).isFalse();
+        assertThat(seat.deaths).isEmpty();
+        assertThat(Niceness.of(pid)).isEqualTo(Niceness.NICEST);
     }
 
     @Test

@@ -44,6 +44,11 @@ public final class ServerProcess implements AutoCloseable {
     private volatile @Nullable String end;
     private boolean closed;
 
+    /** Callers of {@link #stepForward} that aren't done: a fence may come beside another command. */
+    private int forward;
+
+    private int nicenessBefore;
+
     private ServerProcess(int pid, int pidfd, int statFd) throws IOException {
         this.pid = pid;
         this.pidfd = pidfd;
@@ -56,7 +61,16 @@ public final class ServerProcess implements AutoCloseable {
         if (already != null && stat.startTicks() == 0) {
             throw new IOException("process " + pid + ": " + already);
         }
-        this.instance = BOOT + "/" + pid + "/" + stat.startTicks();
+        this.instance = instance(pid, stat);
+    }
+
+    private static String instance(int pid, ProcStat stat) {
+        return BOOT + "/" + pid + "/" + stat.startTicks();
+    }
+
+    /** The task's own file rather than the process's: that one adds up the times of all threads at each reading. */
+    private static String statFile(int pid) {
+        return "/proc/" + pid + "/task/" + pid + "/stat";
     }
 
     /**
@@ -73,8 +87,7 @@ public final class ServerProcess implements AutoCloseable {
         int statFd = -1;
         try {
             pidfd = (int) LibC.syscall(LibC.SYS_PIDFD_OPEN, pid, 0, 0, 0);
-            // The task's own file rather than the process's: that one adds up the times of all threads at each reading.
-            statFd = LibC.open("/proc/" + pid + "/task/" + pid + "/stat", LibC.O_RDONLY | LibC.O_CLOEXEC);
+            statFd = LibC.open(statFile(pid), LibC.O_RDONLY | LibC.O_CLOEXEC);
             return new ServerProcess(pid, pidfd, statFd);
         } catch (LastErrorException | IOException e) {
             closeFd(statFd);
@@ -236,17 +249,19 @@ public final class ServerProcess implements AutoCloseable {
         return found;
     }
 
-    /** Whether its files are closed by now, so that what listens at its port is another process. True where that can't be told. */
-    public synchronized boolean over() {
-        if (closed) {
-            return true;
-        }
+    /**
+     * Whether its files are closed by now, so that what listens at its port is another process. True where that can't be told. Also after
+     * {@link #close}: whoever watches lets go of a process as soon as it ends.
+     */
+    public boolean over() {
+        byte[] text;
         try {
-            long length = LibC.pread(statFd, statMemory, STAT_BYTES, 0);
-            return length <= 0 || !stat.read(statText, (int) length) || stat.over();
-        } catch (LastErrorException e) {
+            text = Files.readAllBytes(Path.of(statFile(pid)));
+        } catch (IOException e) {
             return true;
         }
+        ProcStat now = new ProcStat();
+        return !now.read(ByteBuffer.wrap(text), text.length) || now.over() || !instance.equals(instance(pid, now));
     }
 
     /** Whether it was told to stand still: then it does nothing until somebody lets it go on. */
@@ -329,6 +344,37 @@ public final class ServerProcess implements AutoCloseable {
             Niceness.set(pid, Niceness.NICEST);
         } catch (IOException e) {
             LOG.debug("the server's ending process {} keeps its priority: {}", pid, e.getMessage());
+        }
+    }
+
+    /**
+     * Lets the process's first thread go before the caller's, where the agent may (CAP_SYS_NICE): for a server whose work is all in that thread,
+     * while it has little time to answer.
+     *
+     * @return gives it the priority that it had, once all who have asked for this are done
+     */
+    public synchronized Runnable stepForward() {
+        try {
+            if (forward == 0) {
+                nicenessBefore = Niceness.of(pid);
+                Niceness.setThread(pid, Math.min(nicenessBefore, Niceness.aheadOfCaller()));
+            }
+            forward++;
+            return this::restore;
+        } catch (IOException e) {
+            LOG.debug("the server's process {} keeps its priority: {}", pid, e.getMessage());
+            return () -> {};
+        }
+    }
+
+    private synchronized void restore() {
+        forward--;
+        try {
+            if (forward == 0 && look() == null) {
+                Niceness.setThread(pid, nicenessBefore);
+            }
+        } catch (IOException e) {
+            LOG.warn("the server's process {} goes on before others: {}", pid, e.getMessage());
         }
     }
 

@@ -178,6 +178,35 @@ class ServerProcessTest {
         }
     }
 
+    /** A large server keeps its sockets until its memory is freed. Here a second thread keeps them, for as long as the test needs. */
+    @Test
+    void clientsOfAServerThatIsEndingAreResetAndRefused() throws Exception {
+        Process child = new ProcessBuilder("python3", "-c", """
+                        import ctypes, socket, sys, threading, time
+                        server = socket.create_server(('127.66.1.4', 0))
+                        threading.Thread(target=time.sleep, args=(600,)).start()
+                        print(server.getsockname()[1], flush=True)
+                        client = server.accept()
+                        ctypes.CDLL(None).pthread_exit(None)""").start();
+        try {
+            Endpoint address = new Endpoint(
+                    "127.66.1.4", Integer.parseInt(child.inputReader().readLine()));
+            try (ConnectionReset reset = new ConnectionReset(address);
+                    DeathWatch watch = new DeathWatch(address, 1, reset)) {
+                Assumptions.assumeTrue(reset.unavailable() == null, String.valueOf(reset.unavailable()));
+                watch.watch(ServerProcess.of((int) child.pid()));
+                try (Socket client = new Socket(address.host(), address.port())) {
+                    client.setSoTimeout(30_000);
+                    assertThatThrownBy(() -> client.getInputStream().read()).hasMessageContaining("reset");
+                }
+                assertThatThrownBy(() -> new Socket(address.host(), address.port()))
+                        .isInstanceOf(java.net.ConnectException.class);
+            }
+        } finally {
+            child.destroyForcibly();
+        }
+    }
+
     /** A supervisor may start the next process at once: that one has done nothing wrong. */
     @Test
     void whatListensAfterADeathGoesOnListening() throws Exception {

@@ -49,6 +49,8 @@ final class Looks implements AutoCloseable {
     /** A look at this process found it closed to writes, and no command to open it has begun since. */
     private volatile boolean closedToWrites;
 
+    private volatile boolean replicaMayBePaused;
+
     private volatile @Nullable Attached attached;
     private volatile @Nullable Observation last;
     private volatile @Nullable LiveSettings lastSettings;
@@ -94,6 +96,11 @@ final class Looks implements AutoCloseable {
 
     boolean closedToWrites() {
         return closedToWrites;
+    }
+
+    /** The newest look found a replica on which some connection's command waits: that may be its source's, for the end of a pause. */
+    boolean replicaMayBePaused() {
+        return replicaMayBePaused;
     }
 
     /** The server's data was replaced by a whole copy. */
@@ -327,6 +334,7 @@ final class Looks implements AutoCloseable {
             problems.add("is promoted last, since changes of its primary failed here (" + failed
                     + "), so that its data differs: mend what the server's log says, then hactl rebuild");
         }
+        replicaMayBePaused = !info.primary() && info.waitingClients() > 0;
         upkeep.sawFailover(info.failingOver());
         upkeep.sawWaiting(info.primary() && !drained && info.waitingClients() > 0);
         if (info.failingOver()) {

@@ -131,6 +131,28 @@ final class Orders {
         if (target.process().look() != null) {
             return;
         }
+        Object unused = aheadOfAgents(target, () -> {
+            closeOrKill(target, patience);
+            return null;
+        });
+    }
+
+    private interface Order {
+        @Nullable
+        Observation give() throws EngineException;
+    }
+
+    /** Agents go before the servers of their host. A server mustn't wait behind them while it may be killed for being late, or clients wait. */
+    private static @Nullable Observation aheadOfAgents(Attached server, Order order) throws EngineException {
+        Runnable asBefore = server.process().stepForward();
+        try {
+            return order.give();
+        } finally {
+            asBefore.run();
+        }
+    }
+
+    private void closeOrKill(Attached target, Patience patience) throws EngineException {
         String why;
         int openings = looks.openings();
         do {
@@ -257,13 +279,16 @@ final class Orders {
 
     @Nullable
     Observation seal(long deadline) throws EngineException {
-        String aim = "stopping the input";
         Attached server = server();
+        return aheadOfAgents(server, () -> seal(server, deadline));
+    }
+
+    private @Nullable Observation seal(Attached server, long deadline) throws EngineException {
+        String aim = "stopping the input";
         try {
-            Observation seen = looks.last();
-            if (seen != null && seen.source() != null) {
+            if (looks.replicaMayBePaused()) {
                 // Redis forgets how far a paused replica has come when its link ends, and it counts as one that lacks
-                // everything.
+                // everything. This takes a turn of the server's for itself, which clients wait for.
                 command.with(server, deadline, link -> link.all(deadline, List.<String[]>of(UNPAUSE)));
             }
             try {
@@ -357,6 +382,13 @@ final class Orders {
     // Opening.
 
     void promote(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
+        Object unused = aheadOfAgents(server(), () -> {
+            open(promotion, permitted, deadline);
+            return null;
+        });
+    }
+
+    private void open(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
         String aim = "opening writes";
         Found now = awaitPosition(aim, promotion.upTo(), deadline);
         boolean replica = !now.info().primary();
