@@ -39,7 +39,9 @@ public final class MariadbEngine extends SqlEngine {
     /** A source that was heard more recently than this answers the replica that takes its leave. */
     private static final long QUIET_MILLIS = 400;
 
+    /** Between two resets at first, then twice as long each time: each takes a processor for 1 to 3 ms, which the server lacks meanwhile. */
     private static final long RESET_NANOS = 2_000_000;
+
     private static final long KILLED_NANOS = 50_000_000;
     private static final long WAIT_STEP_MILLIS = 200;
     private static final long WITHOUT_LIMIT_MILLIS = 3_600_000;
@@ -415,6 +417,7 @@ public final class MariadbEngine extends SqlEngine {
         // A reader's table lock holds up the applier, and with it whoever stops replication.
         long readersNanos = began + Math.min(Standstill.READERS_NANOS, Math.max(0, deadline - began) / 2);
         boolean cut = false;
+        long pause = RESET_NANOS;
         long patience = resets() && now != null ? ASK_NANOS : Math.max(0, readersNanos - began);
         while (true) {
             try {
@@ -435,7 +438,8 @@ public final class MariadbEngine extends SqlEngine {
                 cut = true;
                 cutClients(server(), System.nanoTime() + CUT_NANOS);
             }
-            patience = resets() && now != null ? RESET_NANOS : Math.max(0, deadline - System.nanoTime());
+            patience = resets() && now != null ? pause : Math.max(0, deadline - System.nanoTime());
+            pause = Math.min(2 * pause, ASK_NANOS);
         }
     }
 
