@@ -289,7 +289,13 @@ public final class AgentLoop implements AutoCloseable {
 
     private void wake() {
         waking = null;
+        long lateNanos = ticker.nanos() - wakeNanos;
         run(() -> {});
+        if (lateNanos > millis(timing.fenceMillis())) {
+            LOG.warn(
+                    "the agent stood still for {} ms, longer than a fence may take: the host lacks processors or memory, or its disk hangs",
+                    TimeUnit.NANOSECONDS.toMillis(lateNanos));
+        }
     }
 
     private void proceed() {
