@@ -41,7 +41,7 @@ public final class HealthAnswers {
      * An answer.
      *
      * @param status of HTTP
-     * @param body members of a JSON object
+     * @param body members of a JSON object: numbers and texts
      */
     public record Answer(int status, Map<String, Object> body) {
         /** Copies the body. */

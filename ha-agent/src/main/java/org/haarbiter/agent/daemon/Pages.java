@@ -1,30 +1,36 @@
 package org.haarbiter.agent.daemon;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import io.prometheus.client.CollectorRegistry;
-import java.io.UncheckedIOException;
 import java.net.URI;
+import java.util.Map;
+import java.util.StringJoiner;
 import java.util.function.Function;
 import org.haarbiter.http.HttpPort.Reply;
 import org.haarbiter.http.MetricsText;
 
 /** What the agent's open ports show. For any thread. */
 final class Pages {
-    private static final ObjectMapper JSON = new ObjectMapper();
-
     private Pages() {}
 
     /** For load balancers: a status, and a JSON object that says why. */
     static Function<URI, Reply> health(HealthAnswers answers) {
         return uri -> {
             HealthAnswers.Answer answer = answers.answer(uri.getPath(), uri.getRawQuery());
-            try {
-                return new Reply(answer.status(), "application/json", JSON.writeValueAsString(answer.body()));
-            } catch (JsonProcessingException e) {
-                throw new UncheckedIOException(e);
-            }
+            return new Reply(answer.status(), "application/json", json(answer.body()));
         };
+    }
+
+    /** Of numbers and texts. Jackson's mapper would take 4 MB of each agent's memory for this. */
+    private static String json(Map<String, Object> members) {
+        StringJoiner object = new StringJoiner(",", "{", "}");
+        members.forEach((name, value) ->
+                object.add(quoted(name) + ":" + (value instanceof Number ? value : quoted(value.toString()))));
+        return object.toString();
+    }
+
+    private static String quoted(String text) {
+        return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
     }
 
     /** For Prometheus, at whatever path it asks for. */

@@ -22,6 +22,9 @@ final class RehearsalMain {
     private static final Duration START_LIMIT = Duration.ofSeconds(30);
     private static final long POLL_NANOS = 20_000_000;
 
+    /** What masters and hactl say to each other. */
+    private static final String OF_HACTL = "org/haarbiter/admin/";
+
     private RehearsalMain() {}
 
     /** Takes an empty directory. Ends with 0 after a start, or with that start's code where it failed. */
@@ -64,7 +67,7 @@ final class RehearsalMain {
                 Path.of(one.getProtectionDomain().getCodeSource().getLocation().toURI());
         try (JarFile file = new JarFile(jar.toFile())) {
             for (String entry : file.stream().map(Object::toString).toList()) {
-                if (entry.endsWith(".class") && !entry.endsWith("-info.class")) {
+                if (entry.endsWith(".class") && !entry.endsWith("-info.class") && !entry.startsWith(OF_HACTL)) {
                     Class.forName(
                             entry.substring(0, entry.length() - ".class".length())
                                     .replace('/', '.'),
