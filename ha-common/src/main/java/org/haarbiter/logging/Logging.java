@@ -22,11 +22,8 @@ public final class Logging {
             return;
         }
         LogManager.getLogManager().reset();
-        if (System.getProperty("java.util.logging.SimpleFormatter.format") == null) {
-            System.setProperty(
-                    "java.util.logging.SimpleFormatter.format", "%1$tFT%1$tT.%1$tL%1$tz %4$s %3$s: %5$s%6$s%n");
-        }
         Handler console = new ConsoleHandler();
+        console.setFormatter(new LineFormatter());
         console.setLevel(Level.ALL);
         ROOT.addHandler(console);
         ROOT.setLevel(Level.WARNING);
