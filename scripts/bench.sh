@@ -22,6 +22,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--seed N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
+       scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
   failover   strikes the primary of a real group N times (default 10) under load, and prints min, median, p99 and max of
              the outage that a client saw and of each phase, with acknowledged writes lost and moments with two writers; ends
@@ -56,7 +57,38 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   simulate   runs the arbiter's cores through N simulated histories full of faults, and checks the invariants in each
   fuzz       gives each of eight readers of the network's bytes N inputs (default 1,500,000) that nobody would send in good faith, and
              prints how many were taken. Ends with 1 at the first that isn't answered or refused in order, and tells it
+  beside     runs failover or idle in another checkout (git worktree add CHECKOUT REVISION) and in this one, in turns, ROUNDS times each, and
+             prints outages or agents' memory of all rounds side by side: this machine's speed changes from minute to minute
 EOF
+}
+
+# beside CHECKOUT ROUNDS BENCH OPTIONS...
+beside() {
+  local other=${1:-} rounds=${2:-} bench=${3:-} figure unit round side
+  [ -x "$other/scripts/bench.sh" ] || die "beside: '$other' has no scripts/bench.sh (must be a checkout of this project)"
+  [[ $rounds =~ ^[1-9][0-9]?$ ]] || die "beside: '$rounds' rounds (must be 1 to 99)"
+  case $bench in
+    failover) figure='s/^run *[0-9]*: outage *\([0-9.]*\) ms.*/\1/p' unit='outage, ms' ;;
+    idle) figure='s/^agent.* \([0-9]*\) MB$/\1/p' unit='an agent, MB' ;;
+    *) die "beside: bench '$bench' (must be failover or idle)" ;;
+  esac
+  shift 2
+  local -A checkout=([other]=$other [this]=$home) said=([other]='' [this]='')
+  local output
+  for ((round = 1; round <= rounds; round++)); do
+    # Who goes first changes, too.
+    for side in $([ $((round % 2)) = 1 ] && echo other this || echo this other); do
+      output=$("${checkout[$side]}/scripts/bench.sh" "$@" 2>&1) ||
+        die "round $round failed in ${checkout[$side]}:"$'\n'"$(tail -n 20 <<<"$output")"
+      output=$(sed -n "$figure" <<<"$output")
+      echo "round $round, $side: $(xargs <<<"$output")"
+      said[$side]+=$output$'\n'
+    done
+  done
+  for side in other this; do
+    printf %s "${said[$side]}" | sort -n | awk -v name="$side: $unit" '{ v[NR] = $1 }
+      END { printf "%-20s min %6.1f  median %6.1f  p90 %6.1f  max %6.1f  (of %d)\n", name, v[1], (v[int((NR + 1) / 2)] + v[int(NR / 2) + 1]) / 2, v[int((9 * NR + 9) / 10)], v[NR], NR }'
+  done
 }
 
 command=${1:-}
@@ -166,6 +198,7 @@ case $command in
       -Dtest='*FuzzTest' -Dfuzz.inputs="$inputs" ${seed:+"$seed"} test 2>&1 |
       grep --line-buffered -E '^fuzz |ERROR|reader '
     ;;
+  beside) beside "$@" ;;
   -h | --help | "") usage ;;
   *) die "unknown bench '$command' (see --help)" ;;
 esac
