@@ -27,6 +27,7 @@ search:
     market: {nodes: ["10.0.1.41:9200"]}
 
 limits: {all: 20000, others: 100, one: 20}    # requests a second: of everybody, of callers that aren't named below, for one member or account
+audit: {most-accounts: 10, most-former-members: 2}   # reported: a member with more accounts, an account that more members gave up in 30 days
 callers:                            # by the header Caller
   orders: {rate: 15000}
   marketing: {rate: 300, search: "marketing.db.example:9200"}   # its searches go to the cluster 'market', and hurt nobody

@@ -39,6 +39,7 @@ import org.haarbiter.member.jobs.Audit;
 import org.haarbiter.member.jobs.Audit.Finding;
 import org.haarbiter.member.jobs.Audit.Kind;
 import org.haarbiter.member.jobs.Damage;
+import org.haarbiter.member.jobs.Remarks;
 import org.haarbiter.member.jobs.Upkeep;
 import org.haarbiter.member.store.Shards;
 import org.haarbiter.member.store.Shards.Version;
@@ -149,6 +150,33 @@ class MemberShardsIT {
                     .contains(new Version(member, version));
         }
         auditFinds(settings, shards, bindings);
+        auditReports(settings, shards, bindings);
+    }
+
+    private void auditReports(MemberSettings settings, Shards shards, Bindings bindings) throws Exception {
+        Remarks remarks = new Remarks(settings, shards);
+        Account wanders = new Account("wanders", "dora");
+        for (long member = 100; member <= 102; member++) {
+            assertThat(shards.create(member, "m" + member)).isEqualTo(1);
+            assertThat(bindings.bind(member, wanders, "on-" + member).result()).isEqualTo(Result.BOUND);
+            assertThat(bindings.unbind(member, wanders, "off-" + member).result())
+                    .isEqualTo(Result.FREE);
+        }
+        // Member 100 has as many as are usual, 101 one more.
+        for (int i = 0; i < 21; i++) {
+            assertThat(bindings.bind(i < 10 ? 100 : 101, new Account("many" + i, "a"), "many-" + i)
+                            .result())
+                    .isEqualTo(Result.BOUND);
+        }
+        await("the former members are written down", () -> remarks.find().size() == 2);
+        assertThat(remarks.find())
+                .extracting(Remarks.Remark::sentence)
+                .containsExactlyInAnyOrder(
+                        "3 members have given up wanders:dora within 30 days", "member 101 has more than 10 accounts");
+        shards.damage(
+                settings.shards().ofAccount(wanders),
+                "UPDATE {}.former SET at=at - INTERVAL 31 DAY WHERE member_id=100");
+        assertThat(remarks.find()).extracting(Remarks.Remark::kind).containsExactly(Remarks.Kind.MANY_ACCOUNTS);
     }
 
     private void auditFinds(MemberSettings settings, Shards shards, Bindings bindings) throws Exception {

@@ -38,6 +38,8 @@ import org.haarbiter.member.jobs.Audit.Finding;
 import org.haarbiter.member.jobs.Audit.Stale;
 import org.haarbiter.member.jobs.Damage;
 import org.haarbiter.member.jobs.Governance;
+import org.haarbiter.member.jobs.Remarks;
+import org.haarbiter.member.jobs.Remarks.Remark;
 import org.haarbiter.member.jobs.Upkeep;
 import org.haarbiter.member.load.Load;
 import org.haarbiter.member.load.Verdict;
@@ -223,8 +225,11 @@ public final class MemberMain implements Runnable {
             try (RocketStream stream = settings.stream() == null ? null : new RocketStream(settings.stream());
                     Upkeep upkeep = new Upkeep(settings, shards, bindings, copies, stream);
                     MemberServer server = new MemberServer(settings, shards, bindings, copies, upkeep);
-                    Governance governance =
-                            new Governance(shards, new Audit(settings, shards, bindings, copies), auditSeconds)) {
+                    Governance governance = new Governance(
+                            shards,
+                            new Audit(settings, shards, bindings, copies),
+                            new Remarks(settings, shards),
+                            auditSeconds)) {
                 upkeep.start();
                 governance.start();
                 System.out.println("member: http://" + server.address());
@@ -448,8 +453,10 @@ public final class MemberMain implements Runnable {
      * @param left accounts, as they were
      * @param stale members in copies
      * @param staleMended whether these are as they should be now
+     * @param reported what breaks no rule
      */
-    private record Audited(List<Finding> mended, List<Finding> left, List<Stale> stale, boolean staleMended) {}
+    private record Audited(
+            List<Finding> mended, List<Finding> left, List<Stale> stale, boolean staleMended, List<Remark> reported) {}
 
     @Command(description = "Looks for accounts of which the shards say different things.")
     int audit(@Option(names = "--repair", description = "Mend what the members' shards decide.") boolean repair)
@@ -480,12 +487,14 @@ public final class MemberMain implements Runnable {
                 lines.add(finding.kind().word() + " " + finding.account() + ", member " + finding.member() + other
                         + (done ? ": mended" : repair ? ": locked until 'member repair'" : ""));
             }
+            List<Remark> reported = new Remarks(settings, shards).find();
+            reported.forEach(one -> lines.add(one.kind().word() + ": " + one.sentence()));
             lines.add(mended.size() + left.size() + " accounts found, " + left.size() + " left as they are; "
                     + stale.size() + " stale in copies" + (repair && !stale.isEmpty() ? ", mended" : "")
                     + (Math.max(stale.size(), mended.size() + left.size()) < Audit.MOST
                             ? ""
                             : "; there may be more: run this again"));
-            say(new Audited(mended, left, stale, repair), String.join(System.lineSeparator(), lines));
+            say(new Audited(mended, left, stale, repair, reported), String.join(System.lineSeparator(), lines));
             return left.isEmpty() && (repair || stale.isEmpty()) ? 0 : WRONG;
         });
     }

@@ -36,6 +36,7 @@ import org.jspecify.annotations.Nullable;
  * @param stream null where the service brings changes to the copies itself
  * @param limits how often the service may be asked
  * @param callers by the name that they give
+ * @param usual an audit reports what is beyond it
  */
 public record MemberSettings(
         Endpoint listen,
@@ -52,7 +53,8 @@ public record MemberSettings(
         @Nullable Search search,
         @Nullable Stream stream,
         Limits limits,
-        Map<String, Caller> callers) {
+        Map<String, Caller> callers,
+        Usual usual) {
     /** What the outbox calls the stream. */
     public static final String STREAM = "stream";
 
@@ -80,7 +82,8 @@ public record MemberSettings(
                 search,
                 null,
                 limits,
-                callers);
+                callers,
+                usual);
     }
 
     /**
@@ -141,6 +144,14 @@ public record MemberSettings(
      * @param search another name than that of everybody; null for none
      */
     public record Caller(int rate, @Nullable Endpoint search) {}
+
+    /**
+     * What honest members do.
+     *
+     * @param accounts of one member, at the most
+     * @param formerMembers that have given one account up within 30 days, at the most
+     */
+    public record Usual(int accounts, int formerMembers) {}
 
     /** What people call the cache of a centre. */
     public static String cacheName(String centre) {
@@ -237,6 +248,7 @@ public record MemberSettings(
                                 section.intAt("rate", 1, MOST_RATE),
                                 section.has("search") ? section.endpoint("search") : null)));
         Section limits = root.section("limits");
+        Section audit = root.section("audit");
         return new MemberSettings(
                 feedsOnly ? NOWHERE : root.endpoint("listen"),
                 root.strings("names", 0, 99, HOST, "host names").stream()
@@ -257,7 +269,8 @@ public record MemberSettings(
                         limits.intAt("all", 5_000, 1, MOST_RATE),
                         limits.intAt("others", 5_000, 1, MOST_RATE),
                         limits.intAt("one", 50, 1, MOST_RATE)),
-                Collections.unmodifiableMap(callers));
+                Collections.unmodifiableMap(callers),
+                new Usual(audit.intAt("most-accounts", 10, 1, 1_000), audit.intAt("most-former-members", 2, 1, 1_000)));
     }
 
     /** Groups whose names differ by a number only share the buckets evenly. */

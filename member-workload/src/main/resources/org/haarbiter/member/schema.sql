@@ -47,6 +47,14 @@ CREATE TABLE IF NOT EXISTS {schema}.owner (
   reserved_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account),
   KEY (settled, reserved_at));
+-- Members that have given an account up, for 30 days: an audit reports accounts that often change hands.
+CREATE TABLE IF NOT EXISTS {schema}.former (
+  platform VARCHAR(20) NOT NULL,
+  account VARCHAR(100) NOT NULL,
+  member_id BIGINT NOT NULL,
+  at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
+  PRIMARY KEY (platform, account, member_id),
+  KEY (at));
 -- What audits have found; only the first shard's is used.
 CREATE TABLE IF NOT EXISTS {schema}.finding (
   platform VARCHAR(20) NOT NULL,

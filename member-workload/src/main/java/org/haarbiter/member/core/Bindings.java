@@ -77,8 +77,8 @@ public final class Bindings {
          */
         Unbound unbind(long member, Account account, String key) throws ShardException;
 
-        /** Member's shard: the account's shard has heard that this token is over. */
-        void heard(long member, String token) throws ShardException;
+        /** Member's shard: the account's shard has heard that this token is over. The member is a former one of the account. */
+        void heard(long member, Account account, String token) throws ShardException;
 
         /** Member's shard: whether this token has bound the account; one that wasn't used is void from now on. */
         Outcome close(long member, Account account, String token) throws ShardException;
@@ -136,7 +136,7 @@ public final class Bindings {
     /** Tells the account's shard that a member has given the account up. */
     public void free(long member, Account account, String token) throws ShardException {
         steps.release(account, member, token);
-        steps.heard(member, token);
+        steps.heard(member, account, token);
     }
 
     /** Who has an account; null for nobody. */

@@ -23,6 +23,7 @@ import org.haarbiter.member.copies.CopyException;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.jobs.Audit.Finding;
 import org.haarbiter.member.jobs.Audit.Kind;
+import org.haarbiter.member.jobs.Remarks.Remark;
 import org.haarbiter.member.store.Shards;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +45,7 @@ public final class Governance implements AutoCloseable {
     private static final long SECOND_LOOK_NANOS = 15_000_000_000L;
 
     private final Audit audit;
+    private final Remarks remarks;
     private final DataSource source;
     private final Scheduler scheduler;
     private final Thread starter = Threads.daemon("audits", this::startOnceAnswered);
@@ -53,8 +55,9 @@ public final class Governance implements AutoCloseable {
      *
      * @param everySeconds between the end of an audit and the next one's beginning
      */
-    public Governance(Shards shards, Audit audit, int everySeconds) {
+    public Governance(Shards shards, Audit audit, Remarks remarks, int everySeconds) {
         this.audit = audit;
+        this.remarks = remarks;
         RecurringTask<Void> task = Tasks.recurring("audit", FixedDelay.ofSeconds(everySeconds))
                 .onFailure(new FailureHandler.OnFailureRetryLater<>(AGAIN))
                 .execute((instance, context) -> run());
@@ -124,6 +127,12 @@ public final class Governance implements AutoCloseable {
                     left.merge(finding.kind().word(), 1, Integer::sum);
                 }
             }
+            List<Remark> reported = remarks.find();
+            remarks.record(reported);
+            for (Remarks.Kind kind : Remarks.Kind.values()) {
+                left.put(kind.word(), 0);
+            }
+            reported.forEach(one -> left.merge(one.kind().word(), 1, Integer::sum));
             left.forEach((kind, count) -> FOUND.labels(kind).set(count));
             // Last, so that a copy which is down doesn't keep the accounts from being looked at.
             // A request that is under way looks the same; to put the newest version again harms nobody.

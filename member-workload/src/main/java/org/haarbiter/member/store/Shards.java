@@ -51,6 +51,9 @@ import org.slf4j.LoggerFactory;
  * For any thread.
  */
 public final class Shards implements Bindings.Steps, AutoCloseable {
+    /** So long it is kept who has given an account up. */
+    public static final int FORMER_DAYS = 30;
+
     private static final Logger LOG = LoggerFactory.getLogger(Shards.class);
     private static final int DUPLICATE = 1062;
     private static final int BOUND = 1;
@@ -765,8 +768,14 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
 
     /** Nor for this: who asks again finds nothing left to do. */
     @Override
-    public void heard(long member, String token) {
+    public void heard(long member, Account account, String token) {
         later(settings.shards().ofMember(member), "DELETE FROM {}.given_up WHERE token=?", token);
+        later(
+                settings.shards().ofAccount(account),
+                "REPLACE INTO {}.former (platform, account, member_id) VALUES (?, ?, ?)",
+                account.platform(),
+                account.name(),
+                member);
     }
 
     @Override
@@ -1151,6 +1160,35 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                                 new Account(row.getString(1), row.getString(2)), row.getLong(3), row.getString(4)),
                         sql,
                         values));
+    }
+
+    /** An account of this shard that members have given up, how many they are, and one of them. */
+    public record Former(Account account, int members, long member) {}
+
+    /** The accounts that more than so many members have given up in the last {@value #FORMER_DAYS} days; older ones are forgotten first. */
+    public List<Former> former(Shard shard, int members, int most) throws ShardException {
+        int forgotten = PAGE;
+        while (forgotten == PAGE) {
+            forgotten = ask(
+                    shard,
+                    connection -> change(
+                            connection,
+                            shard,
+                            "DELETE FROM {}.former WHERE at < NOW(3) - INTERVAL ? DAY LIMIT ?",
+                            FORMER_DAYS,
+                            PAGE));
+        }
+        return ask(
+                shard,
+                connection -> list(
+                        connection,
+                        shard,
+                        row -> new Former(
+                                new Account(row.getString(1), row.getString(2)), row.getInt(3), row.getLong(4)),
+                        "SELECT platform, account, COUNT(*), MAX(member_id) FROM {}.former GROUP BY platform, account"
+                                + " HAVING COUNT(*) > ? LIMIT ?",
+                        members,
+                        most));
     }
 
     /** Drops what became of tokens a day ago, by when clients have given up; returns how many. */

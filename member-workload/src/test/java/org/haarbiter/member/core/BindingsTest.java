@@ -183,7 +183,7 @@ class BindingsTest {
         }
 
         @Override
-        public void heard(long member, String token) {
+        public void heard(long member, Account account, String token) {
             Object unused = next(() -> {
                 shards = shards.givenUp(used(member, token), null);
                 return "heard";
