@@ -2,7 +2,6 @@ package org.haarbiter.wire;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.words.Answer;
@@ -138,19 +137,19 @@ public final class LinkReader {
     private static Setup setup(SetupMessage message) throws WireException {
         return new Setup(
                 bounded("sighting.fitness.setup.kind", message.getKind(), WireLimits.NAME),
-                texts("sighting.fitness.setup.accounts", message.getAccountsMap()),
-                texts("sighting.fitness.setup.settings", message.getSettingsMap()));
+                texts("sighting.fitness.setup.accounts", message.getAccountsList()),
+                texts("sighting.fitness.setup.settings", message.getSettingsList()));
     }
 
-    private static TreeMap<String, String> texts(String field, Map<String, String> texts) throws WireException {
+    private static TreeMap<String, String> texts(String field, List<NamedTextMessage> texts) throws WireException {
         if (texts.size() > Setup.MOST) {
             throw new WireException(field, texts.size() + " texts", "at most " + Setup.MOST);
         }
         TreeMap<String, String> printable = new TreeMap<>();
-        for (Map.Entry<String, String> text : texts.entrySet()) {
+        for (NamedTextMessage text : texts) {
             printable.put(
-                    bounded(field, text.getKey(), WireLimits.SENTENCE),
-                    bounded(field, text.getValue(), WireLimits.SENTENCE));
+                    bounded(field, text.getName(), WireLimits.SENTENCE),
+                    bounded(field, text.getText(), WireLimits.SENTENCE));
         }
         return printable;
     }

@@ -187,9 +187,13 @@ public final class LinkWriter {
 
     private static SetupMessage message(Setup setup) {
         SetupMessage.Builder message = SetupMessage.newBuilder().setKind(setup.kind());
-        setup.accounts().forEach((name, digest) -> message.putAccounts(cut(name), digest));
-        setup.settings().forEach((name, value) -> message.putSettings(name, cut(value)));
+        setup.accounts().forEach((name, digest) -> message.addAccounts(named(cut(name), digest)));
+        setup.settings().forEach((name, value) -> message.addSettings(named(name, cut(value))));
         return message.build();
+    }
+
+    private static NamedTextMessage named(String name, String text) {
+        return NamedTextMessage.newBuilder().setName(name).setText(text).build();
     }
 
     private static void addSentences(List<String> sentences, Consumer<String> message) {

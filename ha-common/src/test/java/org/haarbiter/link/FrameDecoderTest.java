@@ -3,6 +3,7 @@ package org.haarbiter.link;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.UnknownFieldSet;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
@@ -27,6 +28,13 @@ class FrameDecoderTest {
         EmbeddedChannel channel = new EmbeddedChannel(new FrameDecoder(WireLimits.FRAME_BYTES, toll));
         channel.writeInbound(Unpooled.wrappedBuffer(bytes.toByteArray()));
         return channel;
+    }
+
+    /** link.proto says why. */
+    @Test
+    void noMessageHasAMap() {
+        assertThat(LinkFrame.getDescriptor().getFile().getMessageTypes())
+                .allSatisfy(type -> assertThat(type.getFields()).noneMatch(FieldDescriptor::isMapField));
     }
 
     @Test
