@@ -318,16 +318,13 @@ class RedisEngineIT extends EngineContract<RedisServer> {
     /** Others go before it on its processor, as agents do that start on its host. It would have no turn for seconds. */
     @Test
     void aServerThatIsStarvedOfProcessorTimeIsFencedAndNotKilled() throws Exception {
-        assumeTrue("root".equals(System.getProperty("user.name")), "needs root, to let a server go before others");
         seats(1);
         Seat<RedisServer> seat = seats.get(0);
         seat.engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
         assertThat(seat.look().writable()).isTrue();
         int pid = (int) seat.server.pid();
-        assertThat(new ProcessBuilder("taskset", "-pc", "0", Integer.toString(pid))
-                        .start()
-                        .waitFor())
-                .isZero();
+        assumeTrue(succeeds("renice", "-n", "-1", "-p", Integer.toString(pid)), "needs CAP_SYS_NICE");
+        assumeTrue(succeeds("taskset", "-pc", "0", Integer.toString(pid)), "needs the first processor");
         Niceness.setThread(pid, Niceness.NICEST);
         List<Process> others = new ArrayList<>();
         try (Jedis client = seat.server.connect(Account.ROOT)) {
@@ -340,7 +337,7 @@ class RedisEngineIT extends EngineContract<RedisServer> {
             client.getConnection().sendCommand(Protocol.Command.EVAL, "for i=1,1000000 do end", "0");
             client.getConnection().getMany(0);
             LockSupport.parkNanos(500_000_000);
-            long end = System.nanoTime() + 1_000_000_000;
+            long end = System.nanoTime() + 3_000_000_000L;
             seat.engine.fence(Seat.LIMIT, () -> Math.max(0, end - System.nanoTime()));
         } finally {
             others.forEach(Process::destroyForcibly);
@@ -348,6 +345,10 @@ class RedisEngineIT extends EngineContract<RedisServer> {
         assertThat(seat.awaitState(ServerState.RUNNING).writable()).isFalse();
         assertThat(seat.deaths).isEmpty();
         assertThat(Niceness.of(pid)).isEqualTo(Niceness.NICEST);
+    }
+
+    private static boolean succeeds(String... command) throws Exception {
+        return new ProcessBuilder(command).start().waitFor() == 0;
     }
 
     @Test

@@ -9,6 +9,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -371,11 +372,27 @@ public final class ServerProcess implements AutoCloseable {
         forward--;
         try {
             if (forward == 0 && look() == null) {
+                int lent = Niceness.of(pid);
                 Niceness.setThread(pid, nicenessBefore);
+                // One that it has made meanwhile, for a snapshot, would go before everybody for minutes.
+                for (int child : children()) {
+                    if (Niceness.of(child) == lent) {
+                        Niceness.setThread(child, nicenessBefore);
+                    }
+                }
             }
         } catch (IOException e) {
-            LOG.warn("the server's process {} goes on before others: {}", pid, e.getMessage());
+            LOG.warn("the server's process {}, or a child of it, may go on before others: {}", pid, e.getMessage());
         }
+    }
+
+    /** Those that its first thread has made; none where the kernel doesn't tell (CONFIG_PROC_CHILDREN). */
+    private int[] children() throws IOException {
+        Path file = Path.of("/proc/" + pid + "/task/" + pid + "/children");
+        String all = Files.exists(file) ? Files.readString(file).strip() : "";
+        return all.isEmpty()
+                ? new int[0]
+                : Arrays.stream(all.split(" ", -1)).mapToInt(Integer::parseInt).toArray();
     }
 
     /** Lets go of it. {@link #end} keeps what was last seen. */

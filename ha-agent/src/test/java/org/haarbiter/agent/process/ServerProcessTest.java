@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.process.Niceness;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
@@ -84,6 +85,27 @@ class ServerProcessTest {
                     .isEqualTo("19");
         } finally {
             child.destroyForcibly();
+        }
+    }
+
+    @Test
+    void aProcessStepsForwardUntilAllAreDoneAndItsChildDoesNotStayThere() throws Exception {
+        Process parent = new ProcessBuilder("sh", "-c", "read go; sleep 600 & echo $!; wait").start();
+        int pid = (int) parent.pid();
+        try (ServerProcess process = ServerProcess.of(pid)) {
+            int before = Niceness.of(pid);
+            Runnable first = process.stepForward();
+            Runnable second = process.stepForward();
+            Assumptions.assumeTrue(Niceness.of(pid) < before, "needs CAP_SYS_NICE");
+            parent.outputWriter().append("go\n").flush();
+            int child = Integer.parseInt(parent.inputReader().readLine());
+            first.run();
+            assertThat(List.of(Niceness.of(pid), Niceness.of(child))).containsOnly(Niceness.aheadOfCaller());
+            second.run();
+            assertThat(List.of(Niceness.of(pid), Niceness.of(child))).containsOnly(before);
+        } finally {
+            parent.descendants().forEach(ProcessHandle::destroyForcibly);
+            parent.destroyForcibly();
         }
     }
 
