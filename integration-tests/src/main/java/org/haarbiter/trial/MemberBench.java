@@ -50,7 +50,7 @@ public final class MemberBench implements Callable<Integer> {
 
     private static final Duration REPLICAS_LIMIT = Duration.ofMinutes(15);
     private static final int FIRST_PORT = 18_081;
-    private static final String[] TABLES = {"member", "binding", "attempt", "given_up", "owner", "outbox"};
+    private static final String[] TABLES = {"member", "binding", "attempt", "given_up", "former", "owner", "outbox"};
 
     @Option(names = "--runs", description = "killed primaries (default: ${DEFAULT-VALUE})", defaultValue = "5")
     private int runs = 5;

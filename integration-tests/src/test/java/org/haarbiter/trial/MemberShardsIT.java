@@ -177,6 +177,7 @@ class MemberShardsIT {
                 settings.shards().ofAccount(wanders),
                 "UPDATE {}.former SET at=at - INTERVAL 31 DAY WHERE member_id=100");
         assertThat(remarks.find()).extracting(Remarks.Remark::kind).containsExactly(Remarks.Kind.MANY_ACCOUNTS);
+        remarks.record(remarks.find());
     }
 
     private void auditFinds(MemberSettings settings, Shards shards, Bindings bindings) throws Exception {

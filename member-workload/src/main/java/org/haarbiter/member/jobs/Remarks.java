@@ -79,10 +79,13 @@ public final class Remarks {
         return found;
     }
 
-    /** Writes them into the table {@code finding}. */
+    /** Writes them into the table {@code finding}, and drops what is too old to be reported. */
     public void record(List<Remark> remarks) throws ShardException {
         for (Remark one : remarks) {
             shards.record(one.kind().word(), one.account(), one.member(), false, one.sentence());
+        }
+        for (Shard shard : settings.shards().shards()) {
+            shards.forgetFormer(shard);
         }
     }
 

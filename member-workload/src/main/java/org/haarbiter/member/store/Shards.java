@@ -770,6 +770,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     @Override
     public void heard(long member, Account account, String token) {
         later(settings.shards().ofMember(member), "DELETE FROM {}.given_up WHERE token=?", token);
+        // Only for a report: where a failover loses this, nobody writes it again.
         later(
                 settings.shards().ofAccount(account),
                 "REPLACE INTO {}.former (platform, account, member_id) VALUES (?, ?, ?)",
@@ -1165,8 +1166,8 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     /** An account of this shard that members have given up, how many they are, and one of them. */
     public record Former(Account account, int members, long member) {}
 
-    /** The accounts that more than so many members have given up in the last {@value #FORMER_DAYS} days; older ones are forgotten first. */
-    public List<Former> former(Shard shard, int members, int most) throws ShardException {
+    /** Drops who gave accounts up more than {@value #FORMER_DAYS} days ago. */
+    public void forgetFormer(Shard shard) throws ShardException {
         int forgotten = PAGE;
         while (forgotten == PAGE) {
             forgotten = ask(
@@ -1178,6 +1179,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                             FORMER_DAYS,
                             PAGE));
         }
+    }
+
+    /** The accounts that more than so many members have given up in the last {@value #FORMER_DAYS} days. */
+    public List<Former> former(Shard shard, int members, int most) throws ShardException {
         return ask(
                 shard,
                 connection -> list(
@@ -1185,8 +1190,9 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                         shard,
                         row -> new Former(
                                 new Account(row.getString(1), row.getString(2)), row.getInt(3), row.getLong(4)),
-                        "SELECT platform, account, COUNT(*), MAX(member_id) FROM {}.former GROUP BY platform, account"
-                                + " HAVING COUNT(*) > ? LIMIT ?",
+                        "SELECT platform, account, COUNT(*), MAX(member_id) FROM {}.former WHERE at >= NOW(3) - INTERVAL ? DAY"
+                                + " GROUP BY platform, account HAVING COUNT(*) > ? LIMIT ?",
+                        FORMER_DAYS,
                         members,
                         most));
     }
