@@ -126,6 +126,7 @@ public final class AgentCore {
         if (before != null) {
             changed(before, observation, began);
         }
+        fences.seen(observation, before != null && !before.instance().equals(observation.instance()), began);
         if (Fences.takesCommands(observation)) {
             steps.seen(before, observation, goal, began, shows);
             history.seen(before, observation, goal);

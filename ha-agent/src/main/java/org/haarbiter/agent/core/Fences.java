@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /** When the server must be closed to writes, and by when it must be, or be killed. One thread, but for {@link #patienceNanos}. */
 final class Fences {
+    /** A cold server on a crowded host has needed seconds for its first answer. */
+    private static final long FIRST_ANSWER_NANOS = 10_000_000_000L;
+
     private final AgentLimits limits;
     private final Traits traits;
     private final WriteLease lease;
@@ -24,6 +27,9 @@ final class Fences {
 
     /** How long closing may take after the lease, since no client hears of its writes; 0 where commits don't wait. */
     private long closingNanos;
+
+    /** By when a process whose start this agent has seen must have answered; {@link Long#MIN_VALUE} where it has, or is older. */
+    private long answerByNanos = Long.MIN_VALUE;
 
     private volatile long closedByNanos = Long.MIN_VALUE;
 
@@ -47,6 +53,15 @@ final class Fences {
     /** An open connection still works where the server turns new ones away. */
     static boolean takesCommands(Observation server) {
         return server.state() == ServerState.RUNNING || server.state() == ServerState.REFUSING;
+    }
+
+    /** @param restarted the look before was of another process */
+    void seen(Observation server, boolean restarted, long began) {
+        if (takesCommands(server)) {
+            answerByNanos = Long.MIN_VALUE;
+        } else if (restarted || server.state() == ServerState.STARTING) {
+            answerByNanos = began + FIRST_ANSWER_NANOS;
+        }
     }
 
     /** The masters want it as the primary. */
@@ -173,8 +188,11 @@ final class Fences {
             return unansweredEndNanos + AgentLimits.nanos(limits.leaseSlackMillis() - limits.killMillis());
         }
         long end = lease.newestEndNanos();
-        boolean replaced = wish.role() != Role.PRIMARY;
-        if (end == Long.MIN_VALUE || (replaced && server.state() == ServerState.HUNG)) {
+        if (end == Long.MIN_VALUE) {
+            // Servers start closed, and nobody has opened this one.
+            return hold.mayWrite(server) ? Long.MIN_VALUE : answerByNanos;
+        }
+        if (wish.role() != Role.PRIMARY && server.state() == ServerState.HUNG) {
             return Long.MIN_VALUE;
         }
         return clientsWait(server, hold, acknowledgers)
