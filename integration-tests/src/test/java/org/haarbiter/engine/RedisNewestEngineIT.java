@@ -31,6 +31,8 @@ class RedisNewestEngineIT extends RedisEngineIT {
         donor.server.configure("repl-rdb-channel", "yes");
         fill(donor.server);
         slowCopies(old, donor);
+        // Its agent would reset the child's connection as well, where the donor takes more than 15 ms to end.
+        donor.engine.close();
         AtomicBoolean killed = new AtomicBoolean();
         old.engine.rebuild(
                 donor.server.address(),
