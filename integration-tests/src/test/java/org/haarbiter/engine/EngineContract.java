@@ -109,6 +109,10 @@ abstract class EngineContract<S extends DatabaseServer> {
         return seat.engine.traits().positionKind().parse(text);
     }
 
+    static boolean succeeds(String... command) throws Exception {
+        return new ProcessBuilder(command).start().waitFor() == 0;
+    }
+
     static long millisSince(long nanos) {
         return (System.nanoTime() - nanos) / 1_000_000;
     }

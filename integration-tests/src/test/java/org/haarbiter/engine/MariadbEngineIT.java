@@ -17,6 +17,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -172,6 +173,46 @@ class MariadbEngineIT extends SqlContract {
                 "an obstacle",
                 seen -> seen.fitness().obstacles().stream().anyMatch(sentence -> sentence.contains("error 1950")));
         assertThat(rows(replica)).contains(77L).doesNotContain(4L);
+    }
+
+    /** A race in the server, after a replica has hung up in the middle of its greeting. */
+    @Test
+    void aSenderThatDoesNotEndKeepsItsReplicaOutOnlyForAMoment() throws Exception {
+        losslessGroup(2);
+        Seat<SqlServer> primary = seats.get(0);
+        Seat<SqlServer> replica = seats.get(1);
+        // As on a crowded host: a thread that is woken has to wait for its turn.
+        String pid = Long.toString(primary.server.pid());
+        assumeTrue(succeeds("taskset", "-apc", "0", pid), "needs the first processor");
+        assertThat(succeeds("chrt", "-abp", "0", pid)).isTrue();
+        String stuck = "SELECT COUNT(*) FROM information_schema.PROCESSLIST"
+                + " WHERE STATE='Waiting to finalize termination' AND TIME_MS > 1500";
+        long end = System.nanoTime() + Seat.LIMIT.toNanos();
+        while (primary.server.askRoot(stuck).equals("0")) {
+            assumeTrue(System.nanoTime() < end, "this server doesn't lose that race");
+            replica.server.asRoot(
+                    "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE");
+        }
+        replica.server.asRoot("STOP SLAVE");
+        CompletableFuture<Void> write =
+                CompletableFuture.runAsync(() -> tell(primary, "INSERT INTO app.writes VALUES (1)"));
+        primary.await("a commit that waits", seen -> seen.waitingMillis() > 0);
+        primary.await("the sender's end", seen -> ask(primary, stuck).equals("0"));
+        primary.await("nobody attached", seen -> seen.acknowledgers() == 0);
+        assertThat(write).as("the agent has acknowledged nothing").isNotDone();
+
+        replica.server.asRoot("START SLAVE");
+        primary.await("the commit", seen -> write.isDone());
+        write.get();
+        awaitRow(replica, 1);
+    }
+
+    private static String ask(Seat<SqlServer> seat, String query) {
+        try {
+            return seat.server.askRoot(query);
+        } catch (SQLException e) {
+            throw new IllegalStateException(e);
+        }
     }
 
     @Test

@@ -347,10 +347,6 @@ class RedisEngineIT extends EngineContract<RedisServer> {
         assertThat(Niceness.of(pid)).isEqualTo(Niceness.NICEST);
     }
 
-    private static boolean succeeds(String... command) throws Exception {
-        return new ProcessBuilder(command).start().waitFor() == 0;
-    }
-
     @Test
     void aScriptThatHasNotWrittenIsEndedByTheFence() throws Exception {
         seats(1);

@@ -287,7 +287,11 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         replica.await("no obstacle", seen -> seen.fitness().obstacles().isEmpty());
 
         ownRow(replica.server, "INSERT INTO app.writes VALUES (901)");
-        primary.server.asRoot("INSERT INTO app.writes VALUES (901)");
+        // After so many restarts of replication MariaDB may need its agent, who works only while it looks.
+        CompletableFuture<Void> write =
+                CompletableFuture.runAsync(() -> tell(primary, "INSERT INTO app.writes VALUES (901)"));
+        primary.await("the commit", seen -> write.isDone());
+        write.get();
         assertThat(obstacle(replica, "error 1062"))
                 .contains("Duplicate entry '901'")
                 .hasSizeLessThanOrEqualTo(LONGEST);
@@ -624,7 +628,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(obstacle(seat, "_read_only is ON")).contains("writes of new connections fail");
     }
 
-    private static void tell(Seat<SqlServer> seat, String statement) {
+    static void tell(Seat<SqlServer> seat, String statement) {
         try {
             seat.server.asRoot(statement);
         } catch (SQLException e) {

@@ -37,6 +37,10 @@ final class Session implements AutoCloseable {
     private static final int LONGEST_PACKET = 0xffffff;
     private static final byte COM_QUIT = 1;
     private static final byte COM_QUERY = 3;
+    private static final byte COM_BINLOG_DUMP = 0x12;
+
+    /** Where the first event of a binary log stands. */
+    private static final int FIRST_EVENT = 4;
 
     /** How {@code caching_sha2_password} asks for the server's public key. */
     private static final byte PUBLIC_KEY = 2;
@@ -277,6 +281,23 @@ final class Session implements AutoCloseable {
     void quit() throws SqlProblem {
         sequence = 0;
         write(new byte[] {COM_QUIT});
+    }
+
+    /**
+     * Asks for the oldest binary log from its beginning, as a replica does. Nothing of it is read: only {@link #close} may follow.
+     *
+     * @param serverId unsigned; the server ends what it sends to another replica of that id
+     */
+    void askForOldestLog(int serverId) throws SqlProblem {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        out.write(COM_BINLOG_DUMP);
+        put(out, FIRST_EVENT, 4);
+        // No flags, and no file's name.
+        put(out, 0, 2);
+        put(out, serverId, 4);
+        outstanding = true;
+        sequence = 0;
+        write(out.toByteArray());
     }
 
     /** Sends statements, separated by semicolons, and returns without their results: {@link #await} has them. */

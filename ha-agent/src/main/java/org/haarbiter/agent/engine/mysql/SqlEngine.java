@@ -146,6 +146,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private final WriteJam jam;
     private final CopyJam copyJam;
     private final HeldLock heldLock;
+
+    /** Null for MySQL, which hasn't that fault. */
+    private final @Nullable SenderJam senderJam;
+
     private long refusedConnections = -1;
     private long refusedNanos;
     private final ApplierError applierError = new ApplierError();
@@ -163,6 +167,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         this.jam =
                 new WriteJam(settings, this instanceof MariadbEngine ? MariadbEngine.SESSIONS : MysqlEngine.SESSIONS);
         this.heldLock = new HeldLock(this instanceof MariadbEngine ? MariadbEngine.LOCKED : MysqlEngine.LOCKED);
+        this.senderJam = this instanceof MariadbEngine ? new SenderJam(settings) : null;
         this.copyJam = new CopyJam(settings, this instanceof MariadbEngine, reset, jam, switchedOff);
         this.disks = new OtherDisks(settings.dataDirectory(), settings.diskMillis());
         this.marker = new RebuildMarker(settings.rebuild().stateDirectory());
@@ -683,6 +688,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                 heldLock.look(status, server, answer.applied(), now.waiting() > 0, deadline);
                 addIfAny(problems, jam.problem(now));
                 addIfAny(problems, heldLock.problem());
+                if (senderJam != null) {
+                    senderJam.look(status, server, now, deadline);
+                    addIfAny(problems, senderJam.problem());
+                }
             } else {
                 copyJam.release();
             }

@@ -1,0 +1,101 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.process.ServerProcess;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Frees a MariaDB primary whose only replica can't attach any more (seen in 10.11.19). A thread that sends the binary log may end right after its
+ * start, as after {@code START SLAVE; STOP SLAVE}. It then waits for the thread of acknowledgements, which sleeps until another replica attaches.
+ * The same replica's next sender waits for the first, and all commits wait for that replica.
+ *
+ * <p>So the agent attaches as a replica for a moment. It starts before the first transaction and never answers, so it acknowledges nothing. One
+ * thread, on which the server is also looked at: else a look would count the agent as a replica.
+ */
+final class SenderJam {
+    private static final Logger LOG = LoggerFactory.getLogger(SenderJam.class);
+
+    private static final String ENDING =
+            "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting to finalize termination'";
+
+    private static final String AS_A_REPLICA = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
+            + " @master_binlog_checksum=@@global.binlog_checksum";
+
+    private static final String JAM = "a thread that sent the binary log doesn't end, and keeps its replica out";
+
+    private static final int NO_SUCH_SESSION = 1094;
+    private static final long LOOK_NANOS = 1_000_000_000;
+    private static final long ATTACHED_NANOS = 500_000_000;
+    private static final long POLL_NANOS = 5_000_000;
+
+    private final MysqlSettings settings;
+    private long nextNanos = System.nanoTime();
+
+    /** Looks in a row that have found such a thread. One says little: each sender passes through that state. */
+    private int found;
+
+    SenderJam(MysqlSettings settings) {
+        this.settings = settings;
+    }
+
+    /** The server takes writes, and this is how it stands. */
+    void look(Line line, ServerProcess server, Replication now, long deadline) throws SqlProblem {
+        if (now.acknowledgers() >= now.acknowledgersRequired()) {
+            found = 0;
+        } else if (System.nanoTime() - nextNanos >= 0) {
+            found = isEnding(line, server, deadline) ? found + 1 : 0;
+            if (found > 1) {
+                free(line, server);
+            }
+            nextNanos = System.nanoTime() + LOOK_NANOS;
+        }
+    }
+
+    private static boolean isEnding(Line line, ServerProcess server, long deadline) throws SqlProblem {
+        return line.run(server, ENDING, deadline).get(0).number(0, "COUNT(*)", 0) > 0;
+    }
+
+    private void free(Line line, ServerProcess server) {
+        LOG.warn("{}: attaching for a moment", JAM);
+        long deadline = System.nanoTime() + ATTACHED_NANOS;
+        try (Session session = Session.over(
+                NetworkWire.connect(settings.address(), SourceProof.of(settings.replicationTls(), true), deadline),
+                settings.replicationUser(),
+                settings.replicationPassword())) {
+            session.login(deadline);
+            session.run(AS_A_REPLICA, deadline);
+            // One of the highest ids, and another each time: this sender, too, might not end.
+            session.askForOldestLog(-found);
+            try {
+                while (System.nanoTime() - deadline < 0 && isEnding(line, server, deadline + ATTACHED_NANOS)) {
+                    LockSupport.parkNanos(POLL_NANOS);
+                }
+            } finally {
+                detach(line, server, session);
+            }
+        } catch (SqlProblem | IOException | GeneralSecurityException e) {
+            LOG.warn("attaching as a replica: {}", e.getMessage());
+        }
+    }
+
+    /** A sender that has nothing to send doesn't notice that its connection is closed. */
+    private static void detach(Line line, ServerProcess server, Session session) throws SqlProblem {
+        try {
+            line.run(server, "KILL " + session.connectionId(), System.nanoTime() + ATTACHED_NANOS);
+        } catch (SqlProblem e) {
+            if (e.code() != NO_SUCH_SESSION) {
+                throw e;
+            }
+        }
+    }
+
+    /** What people should know of it; null for nothing. */
+    @Nullable
+    String problem() {
+        return found > 2 ? JAM + ": attach another replica, or restart this server" : null;
+    }
+}
