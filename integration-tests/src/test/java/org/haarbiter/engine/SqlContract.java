@@ -628,9 +628,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(obstacle(seat, "_read_only is ON")).contains("writes of new connections fail");
     }
 
+    /** The statement may wait for as long as the test does. */
     static void tell(Seat<SqlServer> seat, String statement) {
-        try {
-            seat.server.asRoot(statement);
+        try (Connection root = seat.server.root();
+                Statement given = root.createStatement()) {
+            root.setNetworkTimeout(Runnable::run, (int) (3 * Seat.LIMIT.toMillis()));
+            given.execute(statement);
         } catch (SQLException e) {
             throw new IllegalStateException(statement, e);
         }

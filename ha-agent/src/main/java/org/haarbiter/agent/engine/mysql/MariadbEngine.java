@@ -324,6 +324,10 @@ public final class MariadbEngine extends SqlEngine {
             long step = System.nanoTime() + CUT_NANOS;
             cutClients(target, step);
             readOnly = attempt("refusing writes", true, target, "SET GLOBAL read_only=1", step + ASK_NANOS);
+            if (!readOnly) {
+                // A server whose queue of connections is full refuses at once.
+                LockSupport.parkNanos(Math.min(step - System.nanoTime(), patience.leftNanos()));
+            }
         }
         if (schedules) {
             attempt("stopping the event scheduler", false, target, "SET GLOBAL event_scheduler=0", start + FENCE_NANOS);

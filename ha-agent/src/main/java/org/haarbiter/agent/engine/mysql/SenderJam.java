@@ -22,12 +22,17 @@ final class SenderJam {
     private static final String ENDING =
             "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting to finalize termination'";
 
+    /** By its heartbeats, each 100 ms, the sender finds out where this agent has gone without ending it. */
     private static final String AS_A_REPLICA = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
-            + " @master_binlog_checksum=@@global.binlog_checksum";
+            + " @master_binlog_checksum=@@global.binlog_checksum, @master_heartbeat_period=100000000";
 
     private static final String JAM = "a thread that sent the binary log doesn't end, and keeps its replica out";
 
     private static final int NO_SUCH_SESSION = 1094;
+
+    /** After so many looks it is tried only with each such number of them. */
+    private static final int QUICK_TRIES = 10;
+
     private static final long LOOK_NANOS = 1_000_000_000;
     private static final long ATTACHED_NANOS = 500_000_000;
     private static final long POLL_NANOS = 5_000_000;
@@ -48,7 +53,7 @@ final class SenderJam {
             found = 0;
         } else if (System.nanoTime() - nextNanos >= 0) {
             found = isEnding(line, server, deadline) ? found + 1 : 0;
-            if (found > 1) {
+            if (found > 1 && (found <= QUICK_TRIES || found % QUICK_TRIES == 0)) {
                 free(line, server);
             }
             nextNanos = System.nanoTime() + LOOK_NANOS;
@@ -63,7 +68,7 @@ final class SenderJam {
         LOG.warn("{}: attaching for a moment", JAM);
         long deadline = System.nanoTime() + ATTACHED_NANOS;
         try (Session session = Session.over(
-                NetworkWire.connect(settings.address(), SourceProof.of(settings.replicationTls(), true), deadline),
+                NetworkWire.connect(settings.address(), proof(), deadline),
                 settings.replicationUser(),
                 settings.replicationPassword())) {
             session.login(deadline);
@@ -82,7 +87,13 @@ final class SenderJam {
         }
     }
 
-    /** A sender that has nothing to send doesn't notice that its connection is closed. */
+    /** Encrypted where the server offers that, since the account may demand it. */
+    private SourceProof proof() throws IOException, GeneralSecurityException {
+        SourceProof replicas = SourceProof.of(settings.replicationTls(), true);
+        return replicas.context() == null ? SourceProof.encrypted(true) : replicas;
+    }
+
+    /** At once, so that the next look doesn't count it. */
     private static void detach(Line line, ServerProcess server, Session session) throws SqlProblem {
         try {
             line.run(server, "KILL " + session.connectionId(), System.nanoTime() + ATTACHED_NANOS);
