@@ -345,11 +345,19 @@ final class CrowdedHost implements AutoCloseable {
                 .anyMatch(problem -> problem.startsWith("holds ") && problem.contains("hactl rebuild "));
     }
 
-    private long term() {
+    /** On a crowded host no master may answer at the first try. */
+    private long term() throws IOException {
+        long end = System.nanoTime() + HEAL_LIMIT.toNanos();
         long newest = 0;
-        for (String master : arena.masterNames()) {
-            StatusView own = arena.api().ownStatus(arena.admin(master));
-            newest = own == null ? newest : Math.max(newest, own.term());
+        while (newest == 0) {
+            if (System.nanoTime() - end > 0) {
+                throw new IOException("no master tells its term within " + HEAL_LIMIT.toSeconds() + " s");
+            }
+            LockSupport.parkNanos(100_000_000);
+            for (String master : arena.masterNames()) {
+                StatusView own = arena.api().ownStatus(arena.admin(master));
+                newest = own == null ? newest : Math.max(newest, own.term());
+            }
         }
         return newest;
     }
