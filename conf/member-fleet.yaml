@@ -4,7 +4,9 @@ listen: "10.0.1.80:8080"
 names: [members.example]            # by which clients ask, beside addresses
 credentials-file: member-credentials.yaml
 ca-file: ca.crt                     # who issued the certificates of the groups' servers
+connections: 4                      # to each group, at most: 20 requests a second need less than one
 
+# The data is where 'count' and 'schemas' put it. Neither can be changed later.
 series:                             # groups whose names differ by a number, 000 to 999 here; they share the 4096 buckets of keys
   count: 1000
   writes: members-{}-rw.db.example  # {} is the number
@@ -21,6 +23,8 @@ stream: {name-servers: ["10.0.1.21:9876", "10.0.2.21:9876"], topic: members}
 
 search:
   reads: members-search.db.example:9200       # the primary cluster, by the arbiter's name
+  shards: 12                                  # of the index, when 'member schema' makes it: below 50 GB each, a multiple of the data nodes
+  shards-per-node: 12                         # with their replicas: keeps them spread evenly
   clusters:
     north: {nodes: ["10.0.1.31:9200", "10.0.1.32:9200"]}
     south: {nodes: ["10.0.2.31:9200", "10.0.2.32:9200"]}

@@ -9,7 +9,7 @@ credentials-file: member-credentials.yaml   # 'user:' and 'password:' of an acco
 # patience-millis: 2000             # how long a request waits for a group that fails over, before it is told to ask again
 # connections: 24                   # to each group, at most. Those of all instances of the service must fit into the servers' max_connections
 
-groups:                             # each of the 4096 buckets of keys belongs to one
+groups:                             # each of the 4096 buckets of keys belongs to one; 'buckets' and 'schemas' can't be changed later
   members-00: {writes: members-00-rw.db.example, port: 3306, buckets: 0-2047, schemas: 8}
   members-01: {writes: members-01-rw.db.example, port: 3306, buckets: 2048-4095, schemas: 8}   # member_0 to member_7
 # each may have 'reads: members-00-ro.db.example', or a traffic class's name: replicas near by, which are read before the primary

@@ -468,7 +468,8 @@ public final class Section {
         return Arrays.stream(constants).map(Section::kebab).collect(Collectors.joining(", "));
     }
 
-    private static String kebab(Enum<?> constant) {
+    /** A constant as settings, commands and reports write it: {@code HELD_BY_TWO} is {@code held-by-two}. */
+    public static String kebab(Enum<?> constant) {
         return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 }

@@ -1,6 +1,7 @@
 package org.haarbiter.trial;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,6 +20,8 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
@@ -41,6 +44,8 @@ import org.haarbiter.member.jobs.Audit.Kind;
 import org.haarbiter.member.jobs.Damage;
 import org.haarbiter.member.jobs.Remarks;
 import org.haarbiter.member.jobs.Upkeep;
+import org.haarbiter.member.load.Entry;
+import org.haarbiter.member.load.Verdict;
 import org.haarbiter.member.store.Shards;
 import org.haarbiter.member.store.Shards.Version;
 import org.haarbiter.words.Endpoint;
@@ -106,15 +111,15 @@ class MemberShardsIT {
         MemberSettings settings = MemberSettings.read(file);
         // No broker is there, and none is needed.
         Files.writeString(file, "stream: {name-servers: [\"127.0.0.1:9\"]}\n", StandardOpenOption.APPEND);
-        assertThat(new CommandLine(new MemberMain())
-                        .execute("--config", file.toString(), "schema", "--stream", "local"))
+        assertThat(MemberMain.execute("--config", file.toString(), "schema", "--stream", "local"))
                 .isZero();
         return settings;
     }
 
     @Test
     void eachRequestEndsAsTheProtocolSays() throws Exception {
-        MemberSettings settings = whole(primary("127.0.212.1"));
+        SqlServer primary = primary("127.0.212.1");
+        MemberSettings settings = whole(primary);
         Shards shards = opened(new Shards(settings, PATIENCE_MILLIS));
         Bindings bindings = new Bindings(shards, MemberServer::unfinished);
         assertThat(List.of(shards.create(1, "m1"), shards.create(1, "m1"), shards.create(1, "m2")))
@@ -149,8 +154,19 @@ class MemberShardsIT {
             assertThat(shards.outbox(settings.shards().ofMember(member), "cache-north", -1, 10))
                     .contains(new Version(member, version));
         }
+        Path plain = work.resolve("plain.yaml");
+        Files.writeString(
+                plain,
+                Files.readString(work.resolve("member.yaml"))
+                        .replace(":18080", ":18083")
+                        .replaceAll("(?m)^(centre|caches|  north|stream):.*\\n", ""));
+        MemberSettings withoutCopies = MemberSettings.read(plain);
+        theVerdictCanBeFalse(
+                withoutCopies, shards, new Audit(withoutCopies, shards, bindings, opened(new Copies(withoutCopies))));
         auditFinds(settings, shards, bindings);
         auditReports(settings, shards, bindings);
+        aGroupThatWasAwayIsUsedAgain(withoutCopies, primary);
+        otherBucketsAreRefused(primary);
     }
 
     private void auditReports(MemberSettings settings, Shards shards, Bindings bindings) throws Exception {
@@ -178,26 +194,27 @@ class MemberShardsIT {
                 "UPDATE {}.former SET at=at - INTERVAL 31 DAY WHERE member_id=100");
         assertThat(remarks.find()).extracting(Remarks.Remark::kind).containsExactly(Remarks.Kind.MANY_ACCOUNTS);
         remarks.record(remarks.find());
+
+        assertThat(shards.reserve(wanders, 102, "dies").settled()).isFalse();
+        assertThat(remarks.find()).hasSize(1);
+        shards.damage(
+                settings.shards().ofAccount(wanders),
+                "UPDATE {}.owner SET reserved_at=reserved_at - INTERVAL 61 MINUTE WHERE token='dies'");
+        assertThat(remarks.find()).extracting(Remarks.Remark::kind).contains(Remarks.Kind.OLD_RESERVATION);
     }
 
     private void auditFinds(MemberSettings settings, Shards shards, Bindings bindings) throws Exception {
-        Audit audit = new Audit(settings, shards, bindings, opened(new Copies(settings)));
+        Copies copies = opened(new Copies(settings));
+        Audit audit = new Audit(settings, shards, bindings, copies);
         assertThat(audit.run()).isEmpty();
-        // A shard with two members and an account is needed; 4 shards have these surely.
-        for (long member = 10; member < 40; member++) {
-            assertThat(shards.create(member, "m" + member)).isEqualTo(1);
-            assertThat(bindings.bind(member, new Account("p" + member, "a" + member), "key-" + member)
-                            .result())
-                    .isEqualTo(Result.BOUND);
-        }
         for (Damage.Kind damage : List.of(Damage.Kind.WITHOUT_OWNER, Damage.Kind.FOR_NOBODY, Damage.Kind.TWO_MEMBERS)) {
-            String planted = new Damage(settings, shards).plant(damage);
+            String planted = new Damage(settings, shards, copies).plant(damage);
             List<Finding> found = audit.run();
             assertThat(found).as(planted).hasSize(1);
             Finding one = found.get(0);
-            assertThat(audit.again(one)).as(planted).isEqualTo(one);
+            assertThat(audit.lasts(one)).as(planted).isTrue();
             assertThat(audit.repair(one)).as(planted).isEqualTo(one.kind() != Kind.HELD_BY_TWO);
-            assertThat(audit.again(one)).as(planted).isEqualTo(one.kind() == Kind.HELD_BY_TWO ? one : null);
+            assertThat(audit.lasts(one)).as(planted).isEqualTo(one.kind() == Kind.HELD_BY_TWO);
         }
         Finding two = audit.run().get(0);
         URI account = serve(settings, shards)
@@ -205,10 +222,77 @@ class MemberShardsIT {
                         + URLEncoder.encode(two.account().name(), StandardCharsets.UTF_8));
         audit.unlockAllBut(audit.run());
         assertThat(answer(account)).contains(" is locked: ");
-        assertThat(bindings.unbind(two.member(), two.account(), "gives-up").result())
-                .isEqualTo(Result.FREE);
-        audit.unlockAllBut(audit.run());
-        await("it has one member again", () -> answer(account).startsWith("{\"member\":"));
+        // Where the one gives it up whom the account's shard names, it is the other one's, and nobody else's.
+        long owner = Objects.requireNonNull(shards.owner(two.account())).member();
+        assertThat(bindings.unbind(owner, two.account(), "gives-up").result()).isEqualTo(Result.FREE);
+        assertThat(bindings.bind(1, two.account(), "third").result()).isEqualTo(Result.HELD);
+        assertThat(answer(account)).contains(" is locked: ");
+        List<Finding> found = audit.run();
+        audit.unlockAllBut(found);
+        for (Finding one : found) {
+            assertThat(audit.repair(one)).isTrue();
+        }
+        assertThat(answer(account)).contains(Long.toString(two.member()));
+        assertThat(audit.run()).isEmpty();
+    }
+
+    /** Each ledger claims one thing that isn't so. Member 1 has no account, at version 3; member 2 has {@link #BERTA}. */
+    private static void theVerdictCanBeFalse(MemberSettings settings, Shards shards, Audit audit) throws Exception {
+        Entry sound = told(0, true, 2, BERTA, "ok", 2);
+        Map<List<Entry>, String> ledgers = Map.of(
+                List.of(sound),
+                "",
+                List.of(told(0, true, 1, ANNA, "refused", 0)),
+                "0 bindings acknowledged",
+                List.of(told(0, true, 1, ANNA, "ok", 2)),
+                " 1 lost",
+                List.of(sound, told(10, false, 2, BERTA, "ok", 3)),
+                " 1 back",
+                List.of(told(0, true, 2, BERTA, "refused", 0)),
+                " 1 bound that were refused",
+                List.of(told(0, true, 2, BERTA, "ok", 9)),
+                " 1 members whose version went back",
+                List.of(told(0, true, 1, ANNA, "ok", 3), told(10, false, 1, ANNA, "ok", 2)),
+                " 1 members whose version went back",
+                // Two were lost, and their removal found nothing to do.
+                List.of(
+                        told(0, true, 1, ANNA, "ok", 2),
+                        told(10, false, 1, ANNA, "ok", 3),
+                        told(20, true, 1, BERTA, "ok", 3),
+                        told(30, false, 1, BERTA, "ok", 3)),
+                " 1 members whose version went back");
+        for (Map.Entry<List<Entry>, String> ledger : ledgers.entrySet()) {
+            Verdict verdict = Verdict.of(ledger.getKey(), settings.shards(), shards, audit, Duration.ZERO);
+            assertThat(verdict.holds())
+                    .as("%s: %s", ledger.getKey(), verdict)
+                    .isEqualTo(ledger.getValue().isEmpty());
+            assertThat(verdict.toString()).contains(ledger.getValue());
+        }
+    }
+
+    private static Entry told(long millis, boolean bind, long member, Account account, String outcome, long version) {
+        return new Entry(millis, millis, bind, member, account.platform(), account.name(), "key", outcome, version);
+    }
+
+    /** They would move most keys to where nothing is known of them. */
+    private void otherBucketsAreRefused(SqlServer primary) throws Exception {
+        Path file = settings("  a: {writes: %s, port: %d, buckets: 0-4095, schemas: 8}\n"
+                .formatted(primary.address().host(), primary.address().port()));
+        assertThat(MemberMain.execute("--config", file.toString(), "schema")).isEqualTo(CommandLine.ExitCode.USAGE);
+        assertThat(primary.askRoot("SHOW DATABASES LIKE 'member_7'")).isEmpty();
+        MemberSettings other = MemberSettings.read(file);
+        assertThatThrownBy(() -> opened(new Shards(other, PATIENCE_MILLIS))
+                        .check(other.shards().shards().get(0)))
+                .hasMessageContaining("buckets 0-511 by the settings (must be buckets 0-1023");
+    }
+
+    /** Nobody waits for a group that is known to be away, so the service itself must find out when it is back. */
+    private void aGroupThatWasAwayIsUsedAgain(MemberSettings settings, SqlServer primary) throws Exception {
+        URI url = serve(settings, opened(new Shards(settings, 1_000)));
+        primary.freeze();
+        assertThat(status(url, 1).join()).isEqualTo(503);
+        primary.thaw();
+        await("the group is back", () -> status(url, 1).join() == 200);
     }
 
     /** The cache of these settings is down all the time. */
@@ -269,7 +353,7 @@ class MemberShardsIT {
         try (ServerSocket mute = new ServerSocket(0, 500, InetAddress.getLoopbackAddress())) {
             MemberSettings settings = MemberSettings.read(settings(
                     """
-                      a: {writes: %s, port: %d, buckets: 0-2047}
+                      a: {writes: %s, port: %d, buckets: 0-2047, schemas: 2}
                       b: {writes: 127.0.0.1, port: %d, buckets: 2048-4095}
                     """.formatted(primary.address().host(), primary.address().port(), mute.getLocalPort())));
             Shards shards = opened(new Shards(settings, PATIENCE_MILLIS));
@@ -293,7 +377,7 @@ class MemberShardsIT {
             assertThat(silent).allMatch(one -> one.join() == 503);
             // Java and the machine may stop now and then, but where threads are missing each request waits.
             took.sort(null);
-            assertThat(Duration.ofNanos(took.get(took.size() / 2))).isLessThan(Duration.ofMillis(PATIENCE_MILLIS / 2));
+            assertThat(Duration.ofNanos(took.get(took.size() / 2))).isLessThan(Duration.ofMillis(PATIENCE_MILLIS / 10));
         }
     }
 

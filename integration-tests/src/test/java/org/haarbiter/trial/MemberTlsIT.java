@@ -1,7 +1,9 @@
 package org.haarbiter.trial;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -12,6 +14,9 @@ import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.TlsSettings;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.store.Shards;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 class MemberTlsIT {
     private static final String ADDRESS = "127.0.1.";
     private static final int PORT = 24_340;
+    private static final int PATIENCE_MILLIS = 5_000;
 
     @TempDir
     private Path work = Path.of("");
@@ -48,24 +54,27 @@ class MemberTlsIT {
                         "CREATE USER 'member'@'%' IDENTIFIED BY 'member-test'",
                         "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
             }
-            Ended right = schema(1);
+            Ended right = Ended.of(new ProcessBuilder(
+                    Arena.launcher("member"), "--config", settings(1).toString(), "schema"));
             assertThat(right.code()).as(right.said()).isZero();
-            Ended pretended = schema(2);
-            assertThat(pretended.code()).as(pretended.said()).isNotZero();
-            assertThat(pretended.said()).contains("group members");
+            // In this process, since a command would try for half a minute.
+            MemberSettings pretended = MemberSettings.read(settings(2));
+            try (Shards shards = new Shards(pretended, PATIENCE_MILLIS)) {
+                assertThatThrownBy(
+                                () -> shards.check(pretended.shards().shards().get(0)))
+                        .isInstanceOf(ShardException.class)
+                        .hasMessageContaining("group members");
+            }
         }
     }
 
-    private Ended schema(int server) throws Exception {
-        Path settings =
-                Files.writeString(work.resolve("member-" + server + ".yaml"), """
+    private Path settings(int server) throws IOException {
+        return Files.writeString(work.resolve("member-" + server + ".yaml"), """
                 listen: "127.0.0.1:18089"
                 credentials-file: member-credentials.yaml
                 ca-file: servers-ca.crt
                 groups:
                   members: {writes: %s%d, port: %d, buckets: 0-4095}
                 """.formatted(ADDRESS, server, PORT));
-        return Ended.of(
-                new ProcessBuilder(List.of(Arena.launcher("member"), "--config", settings.toString(), "schema")));
     }
 }

@@ -14,12 +14,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Properties;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.logging.Logging;
 import org.haarbiter.member.api.MemberServer;
@@ -41,6 +43,7 @@ import org.haarbiter.member.jobs.Governance;
 import org.haarbiter.member.jobs.Remarks;
 import org.haarbiter.member.jobs.Remarks.Remark;
 import org.haarbiter.member.jobs.Upkeep;
+import org.haarbiter.member.load.Entry;
 import org.haarbiter.member.load.Load;
 import org.haarbiter.member.load.Verdict;
 import org.haarbiter.member.store.Shards;
@@ -151,7 +154,12 @@ public final class MemberMain implements Runnable {
         // Where the settings name no DNS servers: Java would keep an address for half a minute.
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
-        int code = new CommandLine(new MemberMain())
+        System.exit(execute(arguments));
+    }
+
+    /** Runs a command in this process, and returns its exit code. */
+    public static int execute(String... arguments) {
+        return new CommandLine(new MemberMain())
                 .setExecutionExceptionHandler((failure, line, parsed) -> {
                     System.err.println("member: " + failure.getMessage()
                             + (failure instanceof NoSuchFileException ? " (there is no such file)" : ""));
@@ -166,7 +174,6 @@ public final class MemberMain implements Runnable {
                     throw failure;
                 })
                 .execute(arguments);
-        System.exit(code);
     }
 
     @Override
@@ -285,16 +292,16 @@ public final class MemberMain implements Runnable {
                 }
             }
             List<Feed> feeds = new ArrayList<>();
+            Feed.Gap gap = (lacking, begins) -> {
+                boolean all = !begins || !fromOldest || !settings.groups().isEmpty();
+                if (all) {
+                    fill(settings, shards, lacking, begins);
+                }
+                return all;
+            };
             copies.all().forEach((name, copy) -> {
                 if (wanted.isEmpty() || wanted.contains(name)) {
-                    feeds.add(new Feed(name, stream, copy, (lacking, begins) -> {
-                        boolean all =
-                                !begins || !fromOldest || !settings.groups().isEmpty();
-                        if (all) {
-                            fill(settings, shards, lacking, begins);
-                        }
-                        return all;
-                    }));
+                    feeds.add(Feed.start(name, stream, copy, gap, Feed.PAUSE));
                 }
             });
             System.out.println("member: feeds "
@@ -329,32 +336,39 @@ public final class MemberMain implements Runnable {
     int schema() throws ShardException, CopyException, IOException, InterruptedException {
         List<String> statements = statements();
         return patiently((settings, shards, bindings, copies) -> {
+            List<Shard> all = settings.shards().shards();
+            withEach(all, shards::check);
             if (settings.stream() != null) {
                 try (RocketStream stream = new RocketStream(settings.stream())) {
                     stream.create();
                 }
             }
             for (Copy copy : copies.all().values()) {
-                if (copy instanceof SearchCluster cluster) {
-                    cluster.create("members");
+                if (copy instanceof SearchCluster cluster && settings.search() != null) {
+                    cluster.create(
+                            "members",
+                            settings.search().shards(),
+                            settings.search().shardsOfANode());
                 }
             }
-            List<Shard> all = settings.shards().shards();
-            applyAll(shards, all, statements);
+            withEach(all, shard -> shards.apply(shard, statements));
             say(all, all.size() + " shards are ready");
             return 0;
         });
     }
 
+    private interface Task {
+        void of(Shard shard) throws ShardException;
+    }
+
     /** Several at once: each waits for disks most of the time. */
-    private static void applyAll(Shards shards, List<Shard> all, List<String> statements)
-            throws ShardException, InterruptedException {
-        ExecutorService threads = Executors.newFixedThreadPool(SCHEMAS_AT_ONCE, task -> Threads.daemon("schema", task));
+    private static void withEach(List<Shard> all, Task task) throws ShardException, InterruptedException {
+        ExecutorService threads = Executors.newFixedThreadPool(SCHEMAS_AT_ONCE, work -> Threads.daemon("schema", work));
         try {
             List<Future<?>> ends = new ArrayList<>();
             for (Shard shard : all) {
                 ends.add(threads.submit(() -> {
-                    shards.apply(shard, statements);
+                    task.of(shard);
                     return shard;
                 }));
             }
@@ -363,6 +377,9 @@ public final class MemberMain implements Runnable {
             }
         } catch (ExecutionException e) {
             if (e.getCause() instanceof ShardException cause) {
+                throw cause;
+            }
+            if (e.getCause() instanceof SettingsException cause) {
                 throw cause;
             }
             throw new IllegalStateException("the tables can't be made: " + e.getCause(), e);
@@ -385,6 +402,12 @@ public final class MemberMain implements Runnable {
     int load(
             @Option(names = "--url", required = true, description = "The service, such as http://127.0.0.1:8080.")
                     URI url,
+            @Option(
+                            names = "--caller",
+                            defaultValue = "load",
+                            paramLabel = "NAME",
+                            description = "The clients' name, for the service's limits (default: load).")
+                    String caller,
             @Option(names = "--rate", defaultValue = "100", description = "Requests a second (default: 100).") int rate,
             @Option(names = "--reads", defaultValue = "2", description = "Members read for each binding (default: 2).")
                     int reads,
@@ -396,7 +419,7 @@ public final class MemberMain implements Runnable {
                             paramLabel = "KIND",
                             converter = DamageWord.class,
                             description =
-                                    "Damage one account afterwards, so that one sees 'audit' find it: two-members,"
+                                    "Make a damaged account afterwards, so that one sees 'audit' find it: two-members,"
                                             + " without-owner, for-nobody or stale. Needs --config.")
                     Damage.@Nullable Kind plant)
             throws ShardException, CopyException, IOException, InterruptedException {
@@ -406,18 +429,30 @@ public final class MemberMain implements Runnable {
         if (rate < 1 || rate > 100_000 || seconds < 1 || seconds > 86_400) {
             throw wrong("--rate " + rate + ", --seconds " + seconds + " (must be 1 to 100000 and 1 to 86400)");
         }
-        Load.Summary seen = new Load(url, rate, reads, Duration.ofSeconds(seconds)).run(ledger);
+        if (url.getHost() == null || !Set.of("http", "https").contains(String.valueOf(url.getScheme()))) {
+            throw wrong("--url " + url + " (must be like http://127.0.0.1:8080)");
+        }
+        if (!caller.matches("[!-~]{1,100}")) {
+            throw wrong("--caller '" + caller + "' (must be 1 to 100 characters of ASCII, without blanks)");
+        }
+        if (Files.isDirectory(ledger)
+                || !Files.isWritable(
+                        Objects.requireNonNull(ledger.toAbsolutePath().getParent()))) {
+            throw wrong("--ledger " + ledger + " (must be a file in a directory that can be written)");
+        }
+        // Wrong settings are to show before the load, not after it.
+        if (plant != null && settings().outlets().isEmpty() && plant == Damage.Kind.STALE) {
+            throw wrong("--plant stale (needs 'caches' or 'search' in the settings)");
+        }
+        Load.Summary seen = new Load(url, caller, rate, reads, Duration.ofSeconds(seconds)).run(ledger);
         say(seen, seen.sentence());
         if (plant != null) {
             int unused = patiently((settings, shards, bindings, copies) -> {
-                if (plant == Damage.Kind.STALE && copies.all().isEmpty()) {
-                    throw wrong("--plant stale (needs 'caches' or 'search' in the settings)");
-                }
-                System.err.println("member: planted: " + new Damage(settings, shards).plant(plant));
+                System.err.println("member: planted: " + new Damage(settings, shards, copies).plant(plant));
                 return 0;
             });
         }
-        return seen.broken() == 0 ? 0 : WRONG;
+        return seen.broken() > 0 ? WRONG : seen.unknown() > 0 ? UNREACHABLE : 0;
     }
 
     @Command(description = "Compares what clients were told with the shards. Run it once no load is under way.")
@@ -431,14 +466,15 @@ public final class MemberMain implements Runnable {
                             description = "For the service to end what requests that died had begun (default: 20).")
                     int wait)
             throws ShardException, CopyException, IOException, InterruptedException {
-        if (Files.size(ledger) == 0) {
-            throw wrong("--ledger " + ledger + " is empty (must be what 'member load' has written)");
+        if (!Files.isRegularFile(ledger)) {
+            throw wrong("--ledger " + ledger + " is no file (must be what 'member load' has written)");
         }
+        List<Entry> entries = Entry.read(ledger);
         return patiently((settings, shards, bindings, copies) -> {
             Verdict verdict = Verdict.of(
-                    ledger,
+                    entries,
                     settings.shards(),
-                    bindings,
+                    shards,
                     new Audit(settings, shards, bindings, copies),
                     Duration.ofSeconds(wait));
             say(verdict, verdict.toString());
@@ -459,26 +495,46 @@ public final class MemberMain implements Runnable {
             List<Finding> mended, List<Finding> left, List<Stale> stale, boolean staleMended, List<Remark> reported) {}
 
     @Command(description = "Looks for accounts of which the shards say different things.")
-    int audit(@Option(names = "--repair", description = "Mend what the members' shards decide.") boolean repair)
+    int audit(
+            @Option(names = "--repair", description = "Mend what the members' shards decide.") boolean repair,
+            @Option(
+                            names = "--wait",
+                            paramLabel = "SECONDS",
+                            defaultValue = "" + Audit.SECOND_LOOK_SECONDS,
+                            description =
+                                    "Before it looks again at what it has found: a request that is under way looks the same (default: ${DEFAULT-VALUE}).")
+                    int wait)
             throws ShardException, CopyException, IOException, InterruptedException {
         return patiently((settings, shards, bindings, copies) -> {
             Audit audit = new Audit(settings, shards, bindings, copies);
             List<String> lines = new ArrayList<>();
-            List<Stale> stale = audit.stale();
-            for (Stale one : stale) {
+            List<Stale> staleAtFirst = audit.stale();
+            List<Finding> found = audit.run();
+            if (!found.isEmpty() || !staleAtFirst.isEmpty()) {
+                TimeUnit.SECONDS.sleep(wait);
+            }
+            List<Stale> stale = new ArrayList<>();
+            for (Stale one : staleAtFirst) {
+                if (!audit.lasts(one)) {
+                    continue;
+                }
+                stale.add(one);
                 if (repair) {
                     audit.repair(one);
                 }
                 lines.add("stale member " + one.member() + " in " + one.copy() + ": version " + one.kept()
-                        + ", and its shard has " + one.version() + (repair ? ": mended" : ""));
+                        + ", and its shard has " + (one.kept() == one.version() ? "other accounts" : one.version())
+                        + (repair ? ": mended" : ""));
             }
             List<Finding> mended = new ArrayList<>();
             List<Finding> left = new ArrayList<>();
-            List<Finding> found = audit.run();
             if (repair) {
                 audit.unlockAllBut(found);
             }
             for (Finding finding : found) {
+                if (!audit.lasts(finding)) {
+                    continue;
+                }
                 boolean done = repair && audit.repair(finding);
                 (done ? mended : left).add(finding);
                 Bindings.Owner owner = done ? null : shards.owner(finding.account());
@@ -491,7 +547,7 @@ public final class MemberMain implements Runnable {
             reported.forEach(one -> lines.add(one.kind().word() + ": " + one.sentence()));
             lines.add(mended.size() + left.size() + " accounts found, " + left.size() + " left as they are; "
                     + stale.size() + " stale in copies" + (repair && !stale.isEmpty() ? ", mended" : "")
-                    + (Math.max(stale.size(), mended.size() + left.size()) < Audit.MOST
+                    + (Math.max(staleAtFirst.size(), found.size()) < Audit.MOST
                             ? ""
                             : "; there may be more: run this again"));
             say(new Audited(mended, left, stale, repair, reported), String.join(System.lineSeparator(), lines));

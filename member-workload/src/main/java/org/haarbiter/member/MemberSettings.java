@@ -122,8 +122,10 @@ public record MemberSettings(
      *
      * @param index that has them, in each cluster
      * @param reads the name, kept by the arbiter, of the cluster that is asked
+     * @param shards of the index, when it is made
+     * @param shardsOfANode of these and their replicas on one node, at most; -1 for any number
      */
-    public record Search(String index, Endpoint reads, Map<String, Cluster> clusters) {}
+    public record Search(String index, Endpoint reads, Map<String, Cluster> clusters, int shards, int shardsOfANode) {}
 
     /** A topic of RocketMQ. */
     public record Stream(List<Endpoint> nameServers, String topic) {}
@@ -321,7 +323,9 @@ public record MemberSettings(
                         clusters.isEmpty()
                                 ? NOWHERE
                                 : clusters.firstEntry().getValue().nodes().get(0)),
-                Collections.unmodifiableMap(clusters));
+                Collections.unmodifiableMap(clusters),
+                section.intAt("shards", 1, 1, 1_024),
+                section.has("shards-per-node") ? section.intAt("shards-per-node", 1, 1_024) : -1);
     }
 
     private static Credentials credentials(Section section) {

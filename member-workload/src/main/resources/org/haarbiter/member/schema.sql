@@ -1,11 +1,11 @@
--- Of one shard. Each statement may run again.
+-- Of one shard. Each statement may run again. The comment of the first table says which keys the shard has.
 CREATE DATABASE IF NOT EXISTS {schema} CHARACTER SET utf8mb4 COLLATE utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS {schema}.member (
   member_id BIGINT NOT NULL PRIMARY KEY,
   version BIGINT NOT NULL,
   token VARCHAR(100) NOT NULL,
   updated_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3),
-  KEY (updated_at));
+  KEY (updated_at)) COMMENT '{buckets}';
 -- Members that have changed, until the stream or a copy has heard of it.
 CREATE TABLE IF NOT EXISTS {schema}.outbox (
   outlet VARCHAR(80) NOT NULL,

@@ -3,7 +3,7 @@ package org.haarbiter.member.api;
 import java.util.Map;
 
 /** What the JDK's HTTP server is told about slow clients. */
-final class HttpLimits {
+public final class HttpLimits {
     private static final Map<String, String> WANTED = Map.of(
             // Seconds: a client that trickles its request would hold one of the few threads for ever.
             "sun.net.httpserver.maxReqTime", "5",
@@ -22,7 +22,7 @@ final class HttpLimits {
      *
      * @param connections that may be open at once; those beyond are closed as they come
      */
-    static void set(int connections) {
+    public static void set(int connections) {
         WANTED.forEach(HttpLimits::unlessGiven);
         unlessGiven("jdk.httpserver.maxConnections", Integer.toString(connections));
         // It would close all idle ones beyond 200, and a client that is about to use one has to begin anew.

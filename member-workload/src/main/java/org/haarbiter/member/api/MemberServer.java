@@ -417,12 +417,12 @@ public final class MemberServer implements AutoCloseable {
     }
 
     private Said account(Account account) throws Refused, ShardException {
+        if (shards.locked(account)) {
+            throw new Refused(409, account + " is locked: two members have it, and a person must decide whose it is");
+        }
         Long member = bindings.member(account);
         if (member == null) {
             throw new Refused(404, "nobody has " + account);
-        }
-        if (shards.locked(account)) {
-            throw new Refused(409, account + " is locked: two members have it, and a person must decide whose it is");
         }
         return said(200, Map.of("member", Long.toString(member)));
     }

@@ -17,6 +17,9 @@ public interface Copy extends Outlet, AutoCloseable {
      */
     record Progress(long position, long end, long millis) {}
 
+    /** What it has of these members; without those that it hasn't. */
+    Map<String, Entry> entries(Collection<String> members) throws CopyException;
+
     /** Its position in each of these parts; without those that it has never read. */
     Map<String, Long> positions(Collection<String> parts) throws CopyException;
 

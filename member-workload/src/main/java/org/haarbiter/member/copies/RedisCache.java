@@ -110,8 +110,16 @@ public final class RedisCache implements Copy {
     /** What it has of a member; null where it has nothing. */
     @Nullable
     Entry get(String member) throws CopyException {
-        List<String> found = ask(redis -> redis.hmget(key(member), "v", "d"));
+        return entry(member, ask(redis -> redis.hmget(key(member), "v", "d")));
+    }
+
+    private static @Nullable Entry entry(String member, List<String> found) {
         return found.get(0) == null ? null : new Entry(member, Long.parseLong(found.get(0)), found.get(1));
+    }
+
+    @Override
+    public Map<String, Entry> entries(Collection<String> members) throws CopyException {
+        return each(members, (all, member) -> all.hmget(key(member), "v", "d"), RedisCache::entry);
     }
 
     /** It has what somebody has read, for an hour. */
@@ -159,23 +167,35 @@ public final class RedisCache implements Copy {
         Object unused = ask(redis -> redis.mset(pairs.toArray(new String[0])));
     }
 
-    /** One number for each of these, asked for in one go; without those that aren't there. */
     private Map<String, Long> numbers(Collection<String> names, BiFunction<Pipeline, String, Response<String>> question)
             throws CopyException {
+        return each(names, question, (name, number) -> number == null ? null : Long.valueOf(number));
+    }
+
+    private interface Reading<A, T> {
+        /** Null for what isn't there. */
+        @Nullable
+        T of(String name, A answer);
+    }
+
+    /** One value for each of these, asked for in one go; without those that aren't there. */
+    private <A, T> Map<String, T> each(
+            Collection<String> names, BiFunction<Pipeline, String, Response<A>> question, Reading<A, T> reading)
+            throws CopyException {
         return ask(redis -> {
-            Map<String, Long> numbers = new TreeMap<>();
+            Map<String, T> values = new TreeMap<>();
             try (Pipeline all = redis.pipelined()) {
-                Map<String, Response<String>> answers = new TreeMap<>();
+                Map<String, Response<A>> answers = new TreeMap<>();
                 names.forEach(name -> answers.put(name, question.apply(all, name)));
                 all.sync();
                 answers.forEach((name, answer) -> {
-                    String number = answer.get();
-                    if (number != null) {
-                        numbers.put(name, Long.parseLong(number));
+                    T value = reading.of(name, answer.get());
+                    if (value != null) {
+                        values.put(name, value);
                     }
                 });
             }
-            return numbers;
+            return values;
         });
     }
 

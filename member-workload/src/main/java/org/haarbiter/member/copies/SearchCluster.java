@@ -7,7 +7,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.haarbiter.http.Rest;
 import org.haarbiter.http.RestProblem;
 import org.haarbiter.member.MemberSettings;
@@ -28,6 +30,12 @@ public final class SearchCluster implements Copy {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String CHECKPOINTS_BODY = """
             {"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-all"}, "mappings": {"dynamic": false}}""";
+
+    /** Errors of the document itself. A closed index, or an alias that takes no writes, answers with the same status. */
+    private static final Set<String> UNREADABLE = Set.of("document_parsing_exception", "mapper_parsing_exception");
+
+    /** How a request is refused of which one document has no body, or too long a key. */
+    private static final String INVALID = "Validation Failed";
 
     private static final long ANSWER_NANOS = 3_000_000_000L;
     private static final int CONFLICT = 409;
@@ -51,7 +59,7 @@ public final class SearchCluster implements Copy {
      *
      * @param index that takes the documents, or an alias of it that stays open when the arbiter closes the cluster to clients
      */
-    SearchCluster(String index, MemberSettings.Cluster settings) {
+    public SearchCluster(String index, MemberSettings.Cluster settings) {
         this.index = index;
         this.nodes = settings.nodes();
         this.rest = rest(settings);
@@ -112,7 +120,8 @@ public final class SearchCluster implements Copy {
         for (JsonNode item : answer.path("items")) {
             JsonNode result = item.elements().next();
             int status = result.path("status").asInt();
-            if (status == BAD_DOCUMENT) {
+            if (status == BAD_DOCUMENT
+                    && UNREADABLE.contains(result.path("error").path("type").asText())) {
                 // It would be refused for ever, and all behind it would wait.
                 LOG.error(
                         "cluster {} refuses document {} of {}, which is left out: {}",
@@ -144,7 +153,9 @@ public final class SearchCluster implements Copy {
         try {
             send(lines);
         } catch (CopyException e) {
-            if (!(e.getCause() instanceof RestProblem problem) || problem.status() != BAD_DOCUMENT) {
+            if (!(e.getCause() instanceof RestProblem problem)
+                    || problem.status() != BAD_DOCUMENT
+                    || !String.valueOf(problem.getMessage()).contains(INVALID)) {
                 throw e;
             }
             // One of them spoils them all, such as one with a key of more than 512 bytes.
@@ -161,24 +172,44 @@ public final class SearchCluster implements Copy {
         }
     }
 
-    private Map<String, Long> numbers(String of, Collection<String> ids, String field) throws CopyException {
+    /** @param fields those that are wanted of each; empty for all */
+    private <T> Map<String, T> documents(String of, Collection<String> ids, String fields, Function<JsonNode, T> read)
+            throws CopyException {
         ObjectNode query = JSON.createObjectNode();
         ArrayNode wanted = query.putArray("ids");
         ids.forEach(wanted::add);
-        Map<String, Long> numbers = new TreeMap<>();
-        for (JsonNode found : ask("POST", "/" + of + "/_mget?_source_includes=" + field, query.toString())
+        Map<String, T> documents = new TreeMap<>();
+        for (JsonNode found : ask(
+                        "POST",
+                        "/" + of + "/_mget" + (fields.isEmpty() ? "" : "?_source_includes=" + fields),
+                        query.toString())
                 .path("docs")) {
             if (found.has("error")) {
                 throw new CopyException("cluster " + nodes + ": "
                         + found.path("error").path("reason").asText());
             }
             if (found.path("found").asBoolean()) {
-                numbers.put(
-                        found.path("_id").asText(),
-                        found.path("_source").path(field).asLong());
+                documents.put(found.path("_id").asText(), read.apply(found));
             }
         }
-        return numbers;
+        return documents;
+    }
+
+    private Map<String, Long> numbers(String of, Collection<String> ids, String field) throws CopyException {
+        return documents(
+                of, ids, field, found -> found.path("_source").path(field).asLong());
+    }
+
+    @Override
+    public Map<String, Entry> entries(Collection<String> members) throws CopyException {
+        return documents(
+                index,
+                members,
+                "",
+                found -> new Entry(
+                        found.path("_id").asText(),
+                        found.path("_version").asLong(),
+                        found.path("_source").toString()));
     }
 
     @Override
@@ -217,15 +248,18 @@ public final class SearchCluster implements Copy {
      * Makes the index and that of the checkpoints where they are missing.
      *
      * @param alias by which clients would write; closed, so that the arbiter can open one cluster
+     * @param shards of the index, 1 or more
+     * @param shardsOfANode how many of these and their replicas one node may have; -1 for any number
      */
-    public void create(String alias) throws CopyException {
+    public void create(String alias, int shards, int shardsOfANode) throws CopyException {
         make(index, """
-                {"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1", "index.gc_deletes": "1d"},
+                {"settings": {"number_of_shards": %d, "auto_expand_replicas": "0-1", "index.gc_deletes": "1d",
+                   "index.routing.allocation.total_shards_per_node": %d},
                  "mappings": {"dynamic": "strict", "properties": {
                    "member": {"type": "keyword"},
                    "version": {"type": "long"},
                    "accounts": {"properties": {"platform": {"type": "keyword"}, "account": {"type": "keyword"}}}}},
-                 "aliases": {"%s": {"is_write_index": false}}}""".formatted(alias));
+                 "aliases": {"%s": {"is_write_index": false}}}""".formatted(shards, shardsOfANode, alias));
         make(CHECKPOINTS, CHECKPOINTS_BODY);
     }
 

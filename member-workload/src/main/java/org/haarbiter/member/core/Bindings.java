@@ -105,7 +105,12 @@ public final class Bindings {
         }
         if (!owner.token().equals(token)) {
             Answer now = owner.member() == member ? steps.look(member, account) : new Answer(Result.HELD, 0);
-            return now.result() == Result.BOUND ? now : new Answer(Result.HELD, 0);
+            if (now.result() != Result.BOUND) {
+                return new Answer(Result.HELD, 0);
+            }
+            // Its key is used up, too: a late repetition mustn't bind what was taken away since.
+            Outcome unused = steps.close(member, account, token);
+            return now;
         }
         Answer answer = steps.bind(member, account, token);
         try {

@@ -40,6 +40,12 @@ public final class ShardMap {
         return byBucket[bucket(account.key())];
     }
 
+    /** The buckets of a shard, such as {@code buckets 0-255}. */
+    public String buckets(Shard shard) {
+        List<Shard> all = Arrays.asList(byBucket);
+        return "buckets " + all.indexOf(shard) + "-" + all.lastIndexOf(shard);
+    }
+
     /** Each once, in the order of the buckets. */
     public List<Shard> shards() {
         return Arrays.stream(byBucket).distinct().toList();

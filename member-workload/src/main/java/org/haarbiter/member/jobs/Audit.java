@@ -3,7 +3,6 @@ package org.haarbiter.member.jobs;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -23,11 +22,18 @@ import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.store.Shards;
 import org.haarbiter.member.store.Shards.Pair;
 import org.haarbiter.member.store.Shards.Version;
+import org.haarbiter.settings.Section;
 import org.jspecify.annotations.Nullable;
 
 /** Compares what members have with who has each account, over all shards. */
 public final class Audit {
     private static final int PAGE = 1_000;
+
+    /** With their accounts: so many fit into one answer of a search cluster. */
+    private static final int WHOLE_MEMBERS = 200;
+
+    /** Between two looks: by then a request has ended, or the service has ended what it had begun. */
+    public static final int SECOND_LOOK_SECONDS = 15;
 
     /** Accounts in memory, of all shards together. */
     private static final int WAITING = 50_000;
@@ -46,7 +52,7 @@ public final class Audit {
 
         /** As people read it. */
         public String word() {
-            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+            return Section.kebab(this);
         }
     }
 
@@ -54,7 +60,7 @@ public final class Audit {
     public record Finding(Kind kind, Account account, long member) {}
 
     /**
-     * A copy has a member at another version than its shard: a request that is under way looks the same for a moment.
+     * A copy has a member at another version than its shard, or with other accounts. A request that is under way looks the same for a moment.
      *
      * @param kept 0 where it lacks the member
      */
@@ -79,7 +85,7 @@ public final class Audit {
         boolean found(Stale stale) throws ShardException, CopyException;
     }
 
-    /** The members that a copy has at another version than the shard, up to {@value #MOST}. */
+    /** The members that a copy has otherwise than the shard, up to {@value #MOST}. */
     public List<Stale> stale() throws ShardException, CopyException {
         List<Stale> found = new ArrayList<>();
         stale(one -> found.add(one) && found.size() < MOST);
@@ -90,24 +96,43 @@ public final class Audit {
     public void stale(Finder finder) throws ShardException, CopyException {
         for (Shard shard :
                 copies.all().isEmpty() ? List.<Shard>of() : settings.shards().shards()) {
-            List<Version> page = shards.members(shard, 0, PAGE);
+            List<Version> page = shards.members(shard, 0, WHOLE_MEMBERS);
             while (!page.isEmpty()) {
-                List<String> ids =
-                        page.stream().map(one -> Long.toString(one.member())).toList();
-                for (Map.Entry<String, Copy> copy : copies.all().entrySet()) {
-                    Map<String, Long> kept = copy.getValue().versions(ids);
-                    for (Version one : page) {
-                        long version = kept.getOrDefault(
-                                Long.toString(one.member()), copy.getValue().complete() ? 0 : one.version());
-                        if (version != one.version()
-                                && !finder.found(new Stale(copy.getKey(), one.member(), one.version(), version))) {
+                List<Member> members =
+                        shards.members(shard, page.stream().map(Version::member).toList());
+                for (String copy : copies.all().keySet()) {
+                    for (Stale one : compared(copy, members)) {
+                        if (!finder.found(one)) {
                             return;
                         }
                     }
                 }
-                page = shards.members(shard, page.get(page.size() - 1).member(), PAGE);
+                page = shards.members(shard, page.get(page.size() - 1).member(), WHOLE_MEMBERS);
             }
         }
+    }
+
+    private List<Stale> compared(String name, List<Member> members) throws CopyException {
+        Copy copy = Objects.requireNonNull(copies.all().get(name));
+        Map<String, Entry> all = copy.entries(
+                members.stream().map(one -> Long.toString(one.id())).toList());
+        List<Stale> found = new ArrayList<>();
+        for (Member member : members) {
+            Entry kept = all.get(Long.toString(member.id()));
+            if (kept == null ? copy.complete() : !kept.equals(Entry.of(member))) {
+                found.add(new Stale(name, member.id(), member.version(), kept == null ? 0 : kept.version()));
+            }
+        }
+        return found;
+    }
+
+    /** Whether the copy is as wrong as it was found, by a new look. */
+    public boolean lasts(Stale before) throws ShardException, CopyException {
+        List<Member> member = shards.members(List.of(before.member()));
+        return !member.isEmpty()
+                && compared(before.copy(), member).stream()
+                        .anyMatch(now -> now.kept() == before.kept()
+                                && (before.kept() <= before.version() || now.kept() > now.version()));
     }
 
     /** Puts a member again where a copy has something older, or something that its shard has lost. */
@@ -122,7 +147,7 @@ public final class Audit {
         }
     }
 
-    /** What is wrong now, up to {@value #MOST} accounts. A request that is under way can look like a fault: look {@link #again}. */
+    /** What is wrong now, up to {@value #MOST} accounts. A request that is under way can look like a fault: see whether it {@link #lasts(Finding) lasts}. */
     public List<Finding> run() throws ShardException {
         List<Finding> found = new ArrayList<>();
         Questions owners = new Questions(found, this::withoutOwner);
@@ -150,8 +175,13 @@ public final class Audit {
         return found.size() > MOST ? found.subList(0, MOST) : found;
     }
 
+    /** Whether the account is as wrong as it was found, by a new look. */
+    public boolean lasts(Finding finding) throws ShardException {
+        return finding.equals(again(finding));
+    }
+
     /** What is wrong with an account that was found, by a new look; null for nothing. */
-    public @Nullable Finding again(Finding finding) throws ShardException {
+    private @Nullable Finding again(Finding finding) throws ShardException {
         Owner owner = shards.owner(finding.account());
         boolean has = shards.look(finding.member(), finding.account()).result() == Result.BOUND;
         return judged(finding.account(), finding.member(), has, owner == null ? null : owner.member());
@@ -255,7 +285,10 @@ public final class Audit {
         if (found.size() >= MOST) {
             return;
         }
-        Set<Account> wrong = found.stream().map(Finding::account).collect(Collectors.toSet());
+        Set<Account> wrong = found.stream()
+                .filter(one -> one.kind() == Kind.HELD_BY_TWO)
+                .map(Finding::account)
+                .collect(Collectors.toSet());
         for (Shard shard : settings.shards().shards()) {
             for (Pair locked : shards.locked(shard)) {
                 if (!wrong.contains(locked.account())) {
@@ -266,15 +299,11 @@ public final class Audit {
     }
 
     private boolean mend(Finding finding) throws ShardException {
-        switch (finding.kind()) {
-            case FOR_NOBODY -> bindings.settle(finding.account());
-            case WITHOUT_OWNER -> {
-                return shards.restore(finding.account(), finding.member());
-            }
-            case HELD_BY_TWO -> {
-                return false;
-            }
+        if (finding.kind() == Kind.FOR_NOBODY) {
+            bindings.settle(finding.account());
+            return true;
         }
-        return true;
+        // Of two members the other one may have given it up meanwhile.
+        return shards.restore(finding.account(), finding.member());
     }
 }

@@ -1,14 +1,17 @@
 package org.haarbiter.member.jobs;
 
 import java.util.List;
-import java.util.Locale;
+import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
 import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.copies.Copies;
+import org.haarbiter.member.copies.Entry;
 import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.Member;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.store.Shards;
-import org.haarbiter.member.store.Shards.Pair;
-import org.haarbiter.member.store.Shards.Version;
+import org.haarbiter.settings.Section;
 
 /** Damages data as no request could, so that one sees the audit find it. One thread. */
 public final class Damage {
@@ -25,72 +28,75 @@ public final class Damage {
 
         /** As people write it. */
         public String word() {
-            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+            return Section.kebab(this);
         }
     }
+
+    private static final String PLATFORM = "planted";
 
     private final MemberSettings settings;
     private final Shards shards;
+    private final Copies copies;
 
-    /** For these shards. */
-    public Damage(MemberSettings settings, Shards shards) {
+    /** For these shards and copies. */
+    public Damage(MemberSettings settings, Shards shards, Copies copies) {
         this.settings = settings;
         this.shards = shards;
+        this.copies = copies;
     }
 
     /**
-     * Damages one account or member, whichever is found first.
+     * Makes an account and members for the purpose, and damages these. Nobody else's are touched.
      *
      * @return what it has done, as a sentence
-     * @throws IllegalStateException where there is nothing that could be damaged
      */
     public String plant(Kind kind) throws ShardException {
-        for (Shard shard : settings.shards().shards()) {
-            List<Pair> bound = shards.bindings(shard, Long.MIN_VALUE, "", 1);
-            List<Version> members = shards.members(shard, 0, 2);
-            if (bound.isEmpty() || members.size() < 2) {
-                continue;
-            }
-            Pair pair = bound.get(0);
-            Account account = pair.account();
-            long member = pair.member();
-            long other = members.get(members.get(0).member() == member ? 1 : 0).member();
-            switch (kind) {
-                case TWO_MEMBERS -> {
-                    shards.damage(
-                            shard,
-                            "REPLACE INTO {}.binding (member_id, platform, account, token) VALUES (?, ?, ?, ?)",
-                            other,
-                            account.platform(),
-                            account.name(),
-                            "planted-" + pair.token());
-                    return account + " of member " + member + " is member " + other + "'s, too";
-                }
-                case WITHOUT_OWNER -> {
-                    shards.damage(
-                            settings.shards().ofAccount(account),
-                            "DELETE FROM {}.owner WHERE platform=? AND account=?",
-                            account.platform(),
-                            account.name());
-                    return "nobody knows any more that member " + member + " has " + account;
-                }
-                case FOR_NOBODY -> {
-                    Account kept = new Account(account.platform(), "planted-" + member);
-                    shards.damage(
-                            settings.shards().ofAccount(kept),
-                            "REPLACE INTO {}.owner (platform, account, member_id, token, settled) VALUES (?, ?, ?, ?, 1)",
-                            kept.platform(),
-                            kept.name(),
-                            member,
-                            "planted-" + pair.token());
-                    return kept + " is kept for member " + member + ", who never bound it";
-                }
-                case STALE -> {
-                    shards.damage(shard, "UPDATE {}.member SET version=version+1 WHERE member_id=?", member);
-                    return "member " + member + " has changed, and no copy has heard of it";
-                }
-            }
+        Account account = new Account(PLATFORM, UUID.randomUUID().toString());
+        long member = member(kind == Kind.FOR_NOBODY ? List.of() : List.of(account));
+        if (kind != Kind.WITHOUT_OWNER) {
+            shards.damage(
+                    settings.shards().ofAccount(account),
+                    "INSERT INTO {}.owner (platform, account, member_id, token, settled) VALUES (?, ?, ?, ?, 1)",
+                    account.platform(),
+                    account.name(),
+                    member,
+                    token(member));
         }
-        throw new IllegalStateException("no shard has two members and an account: run the load for longer");
+        return switch (kind) {
+            case TWO_MEMBERS -> account + " of member " + member + " is member " + member(List.of(account)) + "'s, too";
+            case WITHOUT_OWNER -> "nobody knows that member " + member + " has " + account;
+            case FOR_NOBODY -> account + " is kept for member " + member + ", who never bound it";
+            case STALE -> {
+                shards.damage(
+                        settings.shards().ofMember(member),
+                        "UPDATE {}.member SET version=version+1 WHERE member_id=?",
+                        member);
+                yield "member " + member + " has changed, and no copy has heard of it";
+            }
+        };
+    }
+
+    /** Past the outbox, which would mend what is stale. */
+    private long member(List<Account> accounts) throws ShardException {
+        long member = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+        Shard shard = settings.shards().ofMember(member);
+        shards.damage(
+                shard, "INSERT INTO {}.member (member_id, version, token) VALUES (?, 1, ?)", member, token(member));
+        for (Account account : accounts) {
+            shards.damage(
+                    shard,
+                    "INSERT INTO {}.binding (member_id, platform, account, token) VALUES (?, ?, ?, ?)",
+                    member,
+                    account.platform(),
+                    account.name(),
+                    token(member));
+        }
+        List<Entry> made = List.of(Entry.of(new Member(member, 1, accounts)));
+        copies.all().values().forEach(copy -> Copies.offer(copy, made));
+        return member;
+    }
+
+    private static String token(long member) {
+        return PLATFORM + "-" + member;
     }
 }

@@ -41,9 +41,6 @@ public final class Governance implements AutoCloseable {
     private static final Duration AGAIN = Duration.ofMinutes(5);
     private static final Duration BEAT = Duration.ofSeconds(5);
 
-    /** A request that is under way looks like a fault. */
-    private static final long SECOND_LOOK_NANOS = 15_000_000_000L;
-
     private final Audit audit;
     private final Remarks remarks;
     private final DataSource source;
@@ -115,10 +112,11 @@ public final class Governance implements AutoCloseable {
                 left.put(kind.word(), 0);
             }
             if (!first.isEmpty()) {
-                LockSupport.parkNanos(SECOND_LOOK_NANOS);
+                LockSupport.parkNanos(
+                        Duration.ofSeconds(Audit.SECOND_LOOK_SECONDS).toNanos());
             }
             for (Finding finding : first) {
-                if (finding.equals(audit.again(finding)) && !audit.repair(finding)) {
+                if (audit.lasts(finding) && !audit.repair(finding)) {
                     LOG.error(
                             "{}: member {} and another one may both believe that {} is theirs",
                             finding.kind().word(),

@@ -2,7 +2,6 @@ package org.haarbiter.member.jobs;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Shard;
@@ -10,6 +9,7 @@ import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.store.Shards;
 import org.haarbiter.member.store.Shards.Former;
 import org.haarbiter.member.store.Shards.Pair;
+import org.haarbiter.settings.Section;
 
 /** Finds what breaks no rule and still needs a person's look. An audit only reports it. For any thread. */
 public final class Remarks {
@@ -29,7 +29,7 @@ public final class Remarks {
 
         /** As people read it. */
         public String word() {
-            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+            return Section.kebab(this);
         }
     }
 

@@ -1,12 +1,20 @@
 package org.haarbiter.member.load;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectReader;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.settings.SettingsException;
 
 /**
  * A line of the ledger: what a client asked for, and what it was told.
@@ -15,6 +23,7 @@ import java.util.List;
  * @param answeredMillis when its last answer came; as {@code dueMillis} where none did
  * @param bind whether it was to bind the account, or to take it from the member
  * @param outcome {@code ok}, {@code refused}, {@code unknown} where nobody ever said what became of it, or {@code sent}
+ * @param version of the member, as it was answered; 0 where none was
  */
 public record Entry(
         long dueMillis,
@@ -24,7 +33,8 @@ public record Entry(
         String platform,
         String account,
         String token,
-        String outcome) {
+        String outcome,
+        long version) {
     /** What was asked for is done. */
     static final String OK = "ok";
 
@@ -34,7 +44,13 @@ public record Entry(
     /** Another line may say more; none does where the load was killed. */
     static final String SENT = "sent";
 
+    private static final Set<String> OUTCOMES = Set.of(OK, REFUSED, UNKNOWN, SENT);
+    private static final String MUST = " (must be what 'member load' has written)";
     private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectReader READER = JSON.readerFor(Entry.class)
+            .withFeatures(
+                    DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES,
+                    DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
 
     boolean ok() {
         return outcome.equals(OK);
@@ -56,21 +72,30 @@ public record Entry(
     /**
      * Reads a ledger.
      *
-     * @throws IOException naming the line that isn't one of a ledger
+     * @throws SettingsException naming the line that isn't one of a ledger, or where there is none
      */
-    static List<Entry> read(Path file) throws IOException {
+    public static List<Entry> read(Path file) throws IOException {
         List<Entry> entries = new ArrayList<>();
-        try (BufferedReader in = Files.newBufferedReader(file)) {
+        // Whatever is no UTF-8 is no JSON either.
+        try (BufferedReader in =
+                new BufferedReader(new InputStreamReader(Files.newInputStream(file), StandardCharsets.UTF_8))) {
             for (String line = in.readLine(); line != null; line = in.readLine()) {
+                String wrong = file + ":" + (entries.size() + 1) + ": no line of a ledger" + MUST;
                 try {
-                    entries.add(JSON.readValue(line, Entry.class));
-                } catch (IOException e) {
-                    throw new IOException(
-                            file + ":" + (entries.size() + 1)
-                                    + ": no line of a ledger (must be written by member load)",
-                            e);
+                    Entry entry = READER.readValue(line);
+                    if (entry == null
+                            || !OUTCOMES.contains(entry.outcome())
+                            || Account.problem(entry.platform(), entry.account()) != null) {
+                        throw new SettingsException(wrong, null);
+                    }
+                    entries.add(entry);
+                } catch (JsonProcessingException e) {
+                    throw new SettingsException(wrong, e);
                 }
             }
+        }
+        if (entries.isEmpty()) {
+            throw new SettingsException(file + " is empty" + MUST, null);
         }
         return entries;
     }

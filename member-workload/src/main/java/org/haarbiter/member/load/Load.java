@@ -30,6 +30,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
+import org.HdrHistogram.SynchronizedHistogram;
 import org.haarbiter.member.Threads;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +45,8 @@ public final class Load {
     private static final int NOT_FOUND = 404;
     private static final int CONFLICT = 409;
     private static final int SERVERS_FAULT = 500;
+    private static final int TOO_OFTEN = 429;
+    private static final int DIGITS = 3;
     private static final int PLATFORMS = 20;
     private static final int MOST_UNDER_WAY = 5_000;
     private static final long AGAIN_MILLIS = 50;
@@ -54,28 +57,47 @@ public final class Load {
     private static final long SETTLED_MILLIS = 1_000;
 
     /**
-     * How long bindings took, from the moment at which they were due.
+     * How long requests took, from the moment at which they were due.
      *
      * @param count of them
      */
     public record Latency(long count, long p50Millis, long p99Millis, long mostMillis) {
+        static Latency of(Histogram millis) {
+            return new Latency(
+                    millis.getTotalCount(),
+                    millis.getValueAtPercentile(50),
+                    millis.getValueAtPercentile(99),
+                    millis.getMaxValue());
+        }
+
         @Override
         public String toString() {
-            return String.format(
-                    "half within %,d ms, 99 of 100 within %,d ms, all within %,d ms", p50Millis, p99Millis, mostMillis);
+            return count == 0
+                    ? "none"
+                    : String.format(
+                            "half within %,d ms, 99 of 100 within %,d ms, all within %,d ms",
+                            p50Millis, p99Millis, mostMillis);
         }
     }
 
     /**
+     * Reads of members; none is asked again.
+     *
+     * @param failed refused, or never answered
+     * @param fromCache of the answered ones
+     * @param older of the answered ones, those that lacked what the client had been told before, and hadn't asked for
+     */
+    public record Reads(Latency answered, int failed, int fromCache, int older) {}
+
+    /**
      * What was seen.
      *
+     * @param unknown requests without an end, half a minute after the last one was due: the service hasn't come back
      * @param longestGapMillis the longest time without an acknowledged binding, while requests left
      * @param all of the bindings
-     * @param before those that were due before that longest time
-     * @param after those that were due a second after it or later
-     * @param reads of members, answered; none is asked again
-     * @param fromCache of these, those that a cache answered
-     * @param older of these, those that lacked what the client had been told before, and hadn't asked for
+     * @param before those that were answered before that longest time
+     * @param during those that waited in it, or were due within a second after it
+     * @param after the rest
      * @param broken answers that lacked what the client had asked for, or a member that it had been told of: there must be none
      * @param askedAgain how often a binding had to be asked for again, by the status that was answered or what broke the connection
      */
@@ -86,37 +108,47 @@ public final class Load {
             long longestGapMillis,
             Latency all,
             Latency before,
+            Latency during,
             Latency after,
-            int reads,
-            int fromCache,
-            int older,
+            Reads reads,
             int broken,
             Map<String, Integer> askedAgain) {
         /** As people read it. */
         public String sentence() {
             return String.format(
-                    "%,d bindings acknowledged, %,d requests refused, %,d unknown; longest time without one: %,d ms;"
-                            + " %s; before that time: %s; from a second after it: %s;"
-                            + " %,d reads, %.1f %% of them from a cache, %,d older than the client's own last write,"
-                            + " %,d older than it had asked for; asked again: %s",
+                    "%,d bindings acknowledged, %,d requests refused, %,d unknown; longest time without one: %,d ms%n"
+                            + "    all bindings:     %s%n"
+                            + "    before that time: %s%n"
+                            + "    during it:        %s%n"
+                            + "    after it:         %s%n"
+                            + "    reads:            %s%n"
+                            + "    %,d reads, %.1f %% of them from a cache, %,d failed, %,d older than the client's own last write,"
+                            + " %,d older than it had asked for%n"
+                            + "    asked again: %s",
                     acknowledged,
                     refused,
                     unknown,
                     longestGapMillis,
                     all,
                     before,
+                    during,
                     after,
-                    reads,
-                    100.0 * fromCache / Math.max(1, reads),
-                    older,
+                    reads.answered(),
+                    reads.answered().count(),
+                    100.0 * reads.fromCache() / Math.max(1, reads.answered().count()),
+                    reads.failed(),
+                    reads.older(),
                     broken,
-                    askedAgain);
+                    askedAgain.isEmpty() ? "never" : askedAgain);
         }
     }
 
     private record Call(long dueNanos, boolean bind, long member, String platform, String account, String token) {}
 
-    private final URI service;
+    /** Ends with a slash. */
+    private final String service;
+
+    private final String caller;
     private final int rate;
     private final int readsEach;
     private final Duration time;
@@ -136,7 +168,8 @@ public final class Load {
     private final Map<Long, Long> told = new ConcurrentHashMap<>();
 
     private final Map<String, Integer> again = new ConcurrentHashMap<>();
-    private final AtomicInteger reads = new AtomicInteger();
+    private final Histogram reads = new SynchronizedHistogram(DIGITS);
+    private final AtomicInteger failedReads = new AtomicInteger();
     private final AtomicInteger fromCache = new AtomicInteger();
     private final AtomicInteger older = new AtomicInteger();
     private final AtomicInteger broken = new AtomicInteger();
@@ -151,11 +184,13 @@ public final class Load {
     /**
      * Against the service at this address.
      *
+     * @param caller the clients' name, for the service's limits
      * @param rate bindings a second
      * @param readsEach members read for each of these
      */
-    public Load(URI service, int rate, int readsEach, Duration time) {
-        this.service = service;
+    public Load(URI service, String caller, int rate, int readsEach, Duration time) {
+        this.caller = caller;
+        this.service = service.toString().replaceFirst("/*$", "/");
         this.rate = rate;
         this.readsEach = readsEach;
         this.time = time;
@@ -203,11 +238,11 @@ public final class Load {
             if (!call.bind()) {
                 // Whoever judges the ledger of a load that was killed must know that this account may be gone.
                 long now = System.currentTimeMillis();
-                write(entry(call, now, now, Entry.SENT));
+                write(entry(call, now, now, Entry.SENT, 0));
             }
             send(call, AGAIN_MILLIS);
             for (int read = 0; read < readsEach; read++) {
-                read(members.get(random.nextInt(members.size())), read % 2 == 0);
+                read(due, members.get(random.nextInt(members.size())), read % 2 == 0);
             }
         }
         sentMillis = System.currentTimeMillis();
@@ -216,7 +251,7 @@ public final class Load {
         later.shutdownNow();
     }
 
-    private static Entry entry(Call call, long dueMillis, long answeredMillis, String outcome) {
+    private static Entry entry(Call call, long dueMillis, long answeredMillis, String outcome, long version) {
         return new Entry(
                 dueMillis,
                 answeredMillis,
@@ -225,7 +260,8 @@ public final class Load {
                 call.platform(),
                 call.account(),
                 call.token(),
-                outcome);
+                outcome,
+                version);
     }
 
     private synchronized void write(Entry entry) {
@@ -274,25 +310,20 @@ public final class Load {
                         .count(),
                 gap,
                 latency(all, entry -> true),
-                latency(all, entry -> entry.dueMillis() < begin),
+                latency(all, entry -> entry.answeredMillis() <= begin),
+                latency(all, entry -> entry.answeredMillis() > begin && entry.dueMillis() <= over),
                 latency(all, entry -> entry.dueMillis() > over),
-                reads.get(),
-                fromCache.get(),
-                older.get(),
+                new Reads(Latency.of(reads), failedReads.get(), fromCache.get(), older.get()),
                 broken.get(),
                 new TreeMap<>(again));
     }
 
     private static Latency latency(List<Entry> all, Predicate<Entry> which) {
-        Histogram latency = new Histogram(3_600_000, 3);
+        Histogram latency = new Histogram(DIGITS);
         all.stream()
                 .filter(which)
                 .forEach(entry -> latency.recordValue(Math.max(0, entry.answeredMillis() - entry.dueMillis())));
-        return new Latency(
-                latency.getTotalCount(),
-                latency.getValueAtPercentile(50),
-                latency.getValueAtPercentile(99),
-                latency.getMaxValue());
+        return Latency.of(latency);
     }
 
     private List<Long> members(String name, int count) throws IOException, InterruptedException {
@@ -320,34 +351,39 @@ public final class Load {
             if (made.statusCode() == OK) {
                 return JSON.readTree(made.body()).path("member").asLong();
             }
-            if (made.statusCode() < SERVERS_FAULT || System.nanoTime() - end > 0) {
-                throw new IOException("POST " + service + "/members: " + made.statusCode() + " " + made.body());
+            if ((made.statusCode() < SERVERS_FAULT && made.statusCode() != TOO_OFTEN) || System.nanoTime() - end > 0) {
+                throw new IOException("POST " + service + "members: " + made.statusCode() + " " + made.body());
             }
             TimeUnit.MILLISECONDS.sleep(AGAIN_MILLIS);
         }
     }
 
-    private HttpRequest.Builder request(String path, String token) {
-        return HttpRequest.newBuilder(URI.create(service + "/" + path))
+    private HttpRequest.Builder request(String path) {
+        return HttpRequest.newBuilder(URI.create(service + path))
                 .timeout(Duration.ofSeconds(10))
-                .header("Idempotency-Key", token);
+                .header("Caller", caller);
+    }
+
+    private HttpRequest.Builder request(String path, String token) {
+        return request(path).header("Idempotency-Key", token);
     }
 
     /** @param demanding asks for what the client has been told of at least */
-    private void read(long member, boolean demanding) {
+    private void read(long dueNanos, long member, boolean demanding) {
         if (!underWay.tryAcquire()) {
-            return; // a client that has no answers yet asks for no more
+            // A client that has no answers yet asks for no more.
+            failedReads.incrementAndGet();
+            return;
         }
         long least = told.getOrDefault(member, 0L);
-        HttpRequest.Builder wanted = HttpRequest.newBuilder(URI.create(service + "/members/" + member))
-                .timeout(Duration.ofSeconds(10));
+        HttpRequest.Builder wanted = request("members/" + member);
         if (demanding && least > 0) {
             wanted.header("Min-Version", Long.toString(least));
         }
         var unused = client.sendAsync(wanted.build(), HttpResponse.BodyHandlers.ofString())
                 .handle((response, failure) -> {
                     if (response != null && response.statusCode() == OK) {
-                        reads.incrementAndGet();
+                        reads.recordValue(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - dueNanos));
                         boolean kept = response.headers()
                                 .firstValue("Source")
                                 .filter("cache"::equals)
@@ -358,6 +394,8 @@ public final class Load {
                         }
                     } else if (response != null && response.statusCode() == NOT_FOUND) {
                         broken.incrementAndGet();
+                    } else {
+                        failedReads.incrementAndGet();
                     }
                     underWay.release();
                     return failure == null;
@@ -368,7 +406,8 @@ public final class Load {
         try {
             return JSON.readTree(body).path("version").asLong();
         } catch (IOException e) {
-            throw new IllegalStateException("no JSON: " + body, e);
+            // Thrown, it would keep its request under way for ever. As the oldest of versions it fails the checks.
+            return -1;
         }
     }
 
@@ -384,18 +423,19 @@ public final class Load {
         var unused = answer.handle((response, failure) -> {
             int status = response == null ? 0 : response.statusCode();
             if (failure != null && !(failure instanceof CompletionException) && !(failure instanceof IOException)) {
-                end(call, Entry.UNKNOWN);
+                end(call, Entry.UNKNOWN, 0);
             } else if (status == OK) {
-                told.merge(call.member(), version(response.body()), Math::max);
-                end(call, Entry.OK);
+                long version = version(response.body());
+                told.merge(call.member(), version, Math::max);
+                end(call, Entry.OK, version);
             } else if (status == CONFLICT || status == NOT_FOUND) {
                 if (status == NOT_FOUND) {
                     // Each member was acknowledged before.
                     broken.incrementAndGet();
                 }
-                end(call, Entry.REFUSED);
+                end(call, Entry.REFUSED, 0);
             } else if (System.nanoTime() > endNanos) {
-                end(call, Entry.UNKNOWN);
+                end(call, Entry.UNKNOWN, 0);
             } else {
                 // Not known, or not done: the same token makes it one request.
                 again.merge(response == null ? cause(failure) : Integer.toString(status), 1, Integer::sum);
@@ -413,10 +453,10 @@ public final class Load {
         return cause.getClass().getSimpleName();
     }
 
-    private void end(Call call, String outcome) {
+    private void end(Call call, String outcome, long version) {
         long took = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - call.dueNanos());
         long now = System.currentTimeMillis();
-        Entry entry = entry(call, now - took, now, outcome);
+        Entry entry = entry(call, now - took, now, outcome, version);
         entries.add(entry);
         write(entry);
         if (call.bind() && outcome.equals(Entry.OK)) {

@@ -1,7 +1,5 @@
 package org.haarbiter.member.load;
 
-import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -11,15 +9,18 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import org.haarbiter.member.copies.CopyException;
 import org.haarbiter.member.core.Account;
-import org.haarbiter.member.core.Bindings;
+import org.haarbiter.member.core.Bindings.Result;
+import org.haarbiter.member.core.Member;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.member.jobs.Audit;
 import org.haarbiter.member.jobs.Audit.Finding;
 import org.haarbiter.member.jobs.Audit.Kind;
+import org.haarbiter.member.store.Shards;
 
 /**
  * Whether all that clients were told is true, by the shards themselves.
@@ -27,6 +28,8 @@ import org.haarbiter.member.jobs.Audit.Kind;
  * @param acknowledged bindings that clients were told of
  * @param lost of these, those that aren't there, though nobody took them away
  * @param back accounts that were taken from a member, who has them again
+ * @param refusedButBound accounts that a member has, who was told that he didn't get them
+ * @param behind members whose version went back: between two answers, or in the shard against what was acknowledged
  * @param heldByTwo accounts that two members may believe to be theirs
  * @param unsettled accounts of which the two shards say different things
  * @param unknown requests of which no client ever heard the end; they are done in full or not at all where nothing is unsettled
@@ -37,6 +40,8 @@ public record Verdict(
         int acknowledged,
         int lost,
         int back,
+        int refusedButBound,
+        int behind,
         int heldByTwo,
         int unsettled,
         int unknown,
@@ -50,38 +55,37 @@ public record Verdict(
      *
      * @param limit how long it waits for the service to end what requests that died had begun
      */
-    public static Verdict of(Path ledger, ShardMap shards, Bindings bindings, Audit audit, Duration limit)
-            throws IOException, ShardException, CopyException {
+    public static Verdict of(List<Entry> entries, ShardMap map, Shards shards, Audit audit, Duration limit)
+            throws ShardException, CopyException {
         long end = System.nanoTime() + limit.toNanos();
-        List<Entry> entries = Entry.read(ledger);
         // By member and account: the same may have been bound twice, of which both were told.
         Set<String> taken = new HashSet<>();
         Map<String, Integer> bound = new HashMap<>();
         int unknown = 0;
         for (Entry entry : entries) {
             unknown += entry.outcome().equals(Entry.UNKNOWN) ? 1 : 0;
-            if (entry.bind()) {
-                bound.merge(entry.what(), 1, Integer::sum);
-            } else {
+            if (!entry.bind()) {
                 taken.add(entry.what());
+            } else if (!entry.outcome().equals(Entry.REFUSED)) {
+                bound.merge(entry.what(), 1, Integer::sum);
             }
         }
         int acknowledged = 0;
         int lost = 0;
         int back = 0;
+        int refusedButBound = 0;
         for (Entry entry : entries) {
-            if (!entry.ok()) {
-                continue;
+            if (entry.ok() && entry.bind()) {
+                acknowledged++;
+                // One that was taken away shows in its member's version.
+                lost += taken.contains(entry.what()) || has(shards, entry) ? 0 : 1;
+            } else if (entry.ok()) {
+                back += bound.getOrDefault(entry.what(), 0) < 2 && has(shards, entry) ? 1 : 0;
+            } else if (entry.bind() && !bound.containsKey(entry.what())) {
+                refusedButBound += has(shards, entry) ? 1 : 0;
             }
-            acknowledged += entry.bind() ? 1 : 0;
-            if (entry.bind() && taken.contains(entry.what())) {
-                continue;
-            }
-            Long member = bindings.member(new Account(entry.platform(), entry.account()));
-            boolean has = member != null && member == entry.member();
-            lost += entry.bind() && !has ? 1 : 0;
-            back += !entry.bind() && has && bound.getOrDefault(entry.what(), 0) < 2 ? 1 : 0;
         }
+        int behind = behind(entries, shards);
         List<Finding> findings = audit.run();
         int stale = stale(audit, end);
         while ((!findings.isEmpty() || stale > 0) && System.nanoTime() < end) {
@@ -93,7 +97,45 @@ public record Verdict(
                 .filter(finding -> finding.kind() == Kind.HELD_BY_TWO)
                 .count();
         return new Verdict(
-                acknowledged, lost, back, two, findings.size() - two, unknown, stale, longestGaps(entries, shards));
+                acknowledged,
+                lost,
+                back,
+                refusedButBound,
+                behind,
+                two,
+                findings.size() - two,
+                unknown,
+                stale,
+                longestGaps(entries, map));
+    }
+
+    /** By the member's shard, which decides. The audit sees whether the account's shard agrees. */
+    private static boolean has(Shards shards, Entry entry) throws ShardException {
+        return shards.look(entry.member(), new Account(entry.platform(), entry.account()))
+                        .result()
+                == Result.BOUND;
+    }
+
+    private static int behind(List<Entry> entries, Shards shards) throws ShardException {
+        Map<Long, List<Entry>> byMember =
+                entries.stream().filter(Entry::ok).collect(Collectors.groupingBy(Entry::member));
+        int behind = 0;
+        for (Map.Entry<Long, List<Entry>> one : byMember.entrySet()) {
+            List<Entry> told = one.getValue();
+            Member member = shards.member(one.getKey());
+            // A new member has version 1, and each change adds one.
+            long changes = told.stream()
+                    .map(entry -> entry.bind() + entry.what())
+                    .distinct()
+                    .count();
+            long least = told.stream().mapToLong(Entry::version).reduce(1 + changes, Math::max);
+            boolean fell = told.stream()
+                    .anyMatch(later -> told.stream()
+                            .anyMatch(earlier -> earlier.answeredMillis() < later.dueMillis() - 1
+                                    && earlier.version() > later.version()));
+            behind += member == null || member.version() < least || fell ? 1 : 0;
+        }
+        return behind;
     }
 
     /** An outage of one group is no gap for the others. */
@@ -129,9 +171,16 @@ public record Verdict(
         }
     }
 
-    /** Whether nothing is wrong. */
+    /** Whether nothing is wrong. Where nothing was acknowledged, nothing is proved. */
     public boolean holds() {
-        return lost == 0 && back == 0 && heldByTwo == 0 && unsettled == 0 && stale == 0;
+        return acknowledged > 0
+                && lost == 0
+                && back == 0
+                && refusedButBound == 0
+                && behind == 0
+                && heldByTwo == 0
+                && unsettled == 0
+                && stale == 0;
     }
 
     @Override
@@ -145,6 +194,8 @@ public record Verdict(
                         unknown,
                         unsettled == 0 ? "all settled" : String.format("%,d accounts not settled", unsettled),
                         stale)
+                + (refusedButBound == 0 ? "" : String.format("; %,d bound that were refused", refusedButBound))
+                + (behind == 0 ? "" : String.format("; %,d members whose version went back", behind))
                 + longestGapMillis.entrySet().stream()
                         .max(Map.Entry.comparingByValue())
                         .map(gap -> String.format(

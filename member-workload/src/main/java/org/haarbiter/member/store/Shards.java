@@ -25,6 +25,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import javax.sql.DataSource;
@@ -41,6 +42,7 @@ import org.haarbiter.member.core.Member;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.names.Names;
+import org.haarbiter.settings.SettingsException;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -64,6 +66,9 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
 
     /** Requests that wait for groups which are away, of all groups together: the service has threads left for the others. */
     private static final int AWAY = 110;
+
+    /** Groups that are away and have a thread which waits for them: those of a whole site. */
+    private static final int WATCHED = 500;
 
     /** More requests than these don't wait for their turn. */
     private static final int WAITING = 80;
@@ -126,6 +131,9 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         /** When the first request began that came after the last answer; 0 for none. */
         private volatile long askedNanos;
 
+        /** A thread of its own asks until the group answers. */
+        private final AtomicBoolean watched = new AtomicBoolean();
+
         Group(HikariDataSource pool, GroupSource source, int connections) {
             this.most = Math.max(1, connections / Step.values().length);
             for (Step step : Step.values()) {
@@ -166,7 +174,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
 
         /** Whether somebody finds out at this moment when the group answers again. */
         boolean asked() {
-            return turns.values().stream().anyMatch(some -> some.availablePermits() < most);
+            return watched.get() || turns.values().stream().anyMatch(some -> some.availablePermits() < most);
         }
     }
 
@@ -210,6 +218,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     private final @Nullable Authority authority;
     private final Names names;
     private final Map<String, Group> groups = new ConcurrentHashMap<>();
+
+    /** Those that were made for the buckets which the settings give them. */
+    private final Set<Shard> rightShards = ConcurrentHashMap.newKeySet();
+
     private final ScheduledThreadPoolExecutor upkeep =
             new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("pools", task));
 
@@ -218,6 +230,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
 
     private final Thread writer = Threads.daemon("later", this::writeGathered);
     private final Semaphore away = new Semaphore(AWAY);
+    private final Semaphore watchers = new Semaphore(WATCHED);
     private final Semaphore replicaReads = new Semaphore(REPLICA_READS);
     private final ScheduledThreadPoolExecutor watch =
             new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("leaves", task));
@@ -273,12 +286,40 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
 
     /** One transaction, which the first statements {@link #BEGIN begin}: as a statement of its own that would be one more way to the server. */
     private <T> T in(Shard shard, Work<T> work) throws ShardException {
-        return in(shard.group(), Step.FIRST, true, work);
+        return in(shard, Step.FIRST, true, work);
     }
 
     /** One statement, or some that need no transaction. */
     private <T> T ask(Shard shard, Work<T> work) throws ShardException {
-        return in(shard.group(), Step.FIRST, false, work);
+        return in(shard, Step.FIRST, false, work);
+    }
+
+    private <T> T in(Shard shard, Step step, boolean transaction, Work<T> work) throws ShardException {
+        return in(shard.group(), step, transaction, connection -> {
+            if (!rightShards.contains(shard)) {
+                checkBuckets(connection, shard);
+            }
+            return work.run(connection);
+        });
+    }
+
+    /** With other buckets in the settings its members would be missing, and their accounts free for others. */
+    private void checkBuckets(Connection connection, Shard shard) throws SQLException {
+        String wanted = settings.shards().buckets(shard);
+        for (String made : list(
+                connection,
+                shard,
+                row -> row.getString(1),
+                "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA=? AND TABLE_NAME='member'",
+                shard.schema())) {
+            if (!made.isEmpty() && !made.equals(wanted)) {
+                throw new SettingsException(
+                        "shard " + shard + ": " + wanted + " by the settings (must be " + made
+                                + ", for which it was made: 'buckets', 'schemas' and 'count' can't be changed)",
+                        null);
+            }
+            rightShards.add(shard);
+        }
     }
 
     private <T> T in(String name, Step step, boolean transaction, Work<T> work) throws ShardException {
@@ -286,7 +327,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         Semaphore turns = Objects.requireNonNull(group.turns.get(step));
         long end = System.nanoTime() + patienceNanos;
         boolean patient = group.silent();
-        // Where waiting was in vain for one request, one goes on for all: the others hear at once.
+        // Where waiting was in vain for one request, the others hear at once.
         boolean down = patient && group.silent(patienceNanos) && group.asked();
         if (down || (patient && !away.tryAcquire())) {
             throw new ShardException(name, false, "group " + name + " gives no answer", null);
@@ -308,6 +349,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                     unknown |= e.unknown();
                     patient = patient || away.tryAcquire();
                     if (!patient || System.nanoTime() >= end) {
+                        watchIfAway(name, group);
                         throw new ShardException(name, unknown, String.valueOf(e.getMessage()), e.getCause());
                     }
                     LockSupport.parkNanos(PAUSE_NANOS);
@@ -320,6 +362,42 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
             if (patient) {
                 away.release();
             }
+        }
+    }
+
+    /** Beyond {@link #WATCHED} groups a request has to find out when one is back. */
+    private void watchIfAway(String name, Group group) {
+        if (!group.silent(patienceNanos) || !group.silent() || !watchers.tryAcquire()) {
+            return;
+        }
+        if (!group.watched.compareAndSet(false, true)) {
+            watchers.release();
+            return;
+        }
+        Threads.daemon("awaits-" + name, () -> {
+                    try {
+                        while (!closing && group.silent() && !answers(name, group)) {
+                            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(WATCH_MILLIS));
+                        }
+                    } finally {
+                        group.watched.set(false);
+                        watchers.release();
+                    }
+                })
+                .start();
+    }
+
+    private static boolean answers(String name, Group group) {
+        try {
+            Object unused = once(name, group, false, connection -> {
+                run(connection, "DO 0");
+                return name;
+            });
+            group.askedNanos = 0;
+            return true;
+        } catch (ShardException e) {
+            LOG.debug("group {} is still away", name, e);
+            return false;
         }
     }
 
@@ -548,7 +626,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
             for (int i = 0; i < all.size(); i += AT_A_TIME) {
                 List<Later> some = all.subList(i, Math.min(all.size(), i + AT_A_TIME));
                 Object unused = in(
-                        group,
+                        some.get(0).shard(),
                         Step.NEXT,
                         true,
                         connection -> change(
@@ -569,13 +647,15 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     public void release(Account account, long member, String token) throws ShardException {
         Shard shard = settings.shards().ofAccount(account);
         Object unused = in(
-                shard.group(),
+                shard,
                 Step.NEXT,
                 false,
                 connection -> change(
                         connection,
                         shard,
-                        "DELETE FROM {}.owner WHERE platform=? AND account=? AND token=? AND member_id=?",
+                        // A locked one is somebody else's as well: see restore.
+                        "DELETE FROM {}.owner WHERE platform=? AND account=? AND token=? AND member_id=? AND settled<>"
+                                + LOCKED,
                         account.platform(),
                         account.name(),
                         token,
@@ -593,7 +673,24 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         }
         Owner owner = reserve(account, member, token);
         if (owner.member() != member || !owner.token().equals(token)) {
-            return false;
+            if (close(owner.member(), account, owner.token()) == Outcome.BOUND) {
+                return false;
+            }
+            // In one step: it mustn't be free in between.
+            Shard accounts = settings.shards().ofAccount(account);
+            Object unused = ask(
+                    accounts,
+                    connection -> change(
+                            connection,
+                            accounts,
+                            "UPDATE {}.owner SET member_id=?, token=?, settled=0 WHERE platform=? AND account=? AND member_id=? AND token=?",
+                            member,
+                            token,
+                            account.platform(),
+                            account.name(),
+                            owner.member(),
+                            owner.token()));
+            return restore(account, member);
         }
         own(account, member, token);
         return true;
@@ -700,7 +797,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                         account.name(),
                         token);
         Statements unused = raise(all, member);
-        return in(shard.group(), Step.NEXT, true, connection -> {
+        return in(shard, Step.NEXT, true, connection -> {
             Long version = null;
             boolean fresh = true;
             try {
@@ -782,7 +879,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     @Override
     public Outcome close(long member, Account account, String token) throws ShardException {
         Shard shard = settings.shards().ofMember(member);
-        return in(shard.group(), Step.NEXT, false, connection -> {
+        return in(shard, Step.NEXT, false, connection -> {
             // What was bound long ago has no attempt any more, but is there.
             if (bound(connection, shard, member, account, token)) {
                 return Outcome.BOUND;
@@ -817,7 +914,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     @Override
     public Answer look(long member, Account account) throws ShardException {
         Shard shard = settings.shards().ofMember(member);
-        return in(shard.group(), Step.NEXT, false, connection -> {
+        return in(shard, Step.NEXT, false, connection -> {
             Long version = number(
                     connection,
                     shard,
@@ -1223,11 +1320,25 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         Object unused = ask(shard, connection -> change(connection, shard, sql, values));
     }
 
+    /**
+     * Changes nothing.
+     *
+     * @throws SettingsException where the shard was made for other buckets than the settings give it
+     */
+    public void check(Shard shard) throws ShardException {
+        Object unused = ask(shard, connection -> shard);
+    }
+
     /** Makes a shard's schema and tables where they are missing. */
     public void apply(Shard shard, List<String> statements) throws ShardException {
         Object unused = ask(shard, connection -> {
             for (String statement : statements) {
-                change(connection, shard, statement.replace("{schema}", shard.schema()));
+                change(
+                        connection,
+                        shard,
+                        statement
+                                .replace("{schema}", shard.schema())
+                                .replace("{buckets}", settings.shards().buckets(shard)));
             }
             return 0;
         });

@@ -1,5 +1,6 @@
 package org.haarbiter.member.stream;
 
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -25,7 +26,7 @@ public final class Feed implements AutoCloseable {
     private static final int AT_ONCE = 500;
 
     /** The arbiter waits for two of these in a planned switch, and must hear something each second. */
-    private static final long PAUSE_NANOS = 200_000_000;
+    public static final Duration PAUSE = Duration.ofMillis(200);
 
     private static final long FAILED_PAUSE_NANOS = 500_000_000;
     private static final long FILL_NANOS = 300_000_000_000L;
@@ -46,6 +47,7 @@ public final class Feed implements AutoCloseable {
     private final Topic topic;
     private final Copy copy;
     private final Gap gap;
+    private final long pauseNanos;
     private final Thread thread;
     private volatile boolean running = true;
     private String problem = "";
@@ -56,14 +58,20 @@ public final class Feed implements AutoCloseable {
     /** Parts of which the next message is there, as far as the last step knows. */
     private final Set<String> begun = new HashSet<>();
 
-    /** Begins at once. */
-    public Feed(String name, RocketStream stream, Copy copy, Gap gap) {
-        this(name, (Topic) stream, copy, gap);
-        thread.start();
+    /**
+     * Begins at once, on a thread that the caller's makes.
+     *
+     * @param pause after a step that has left nothing to read: see {@link #PAUSE}
+     */
+    public static Feed start(String name, Topic topic, Copy copy, Gap gap, Duration pause) {
+        Feed feed = new Feed(name, topic, copy, gap, pause);
+        feed.thread.start();
+        return feed;
     }
 
     /** Only steps when it is told to. */
-    Feed(String name, Topic topic, Copy copy, Gap gap) {
+    Feed(String name, Topic topic, Copy copy, Gap gap, Duration pause) {
+        this.pauseNanos = pause.toNanos();
         this.name = name;
         this.topic = topic;
         this.copy = copy;
@@ -80,7 +88,7 @@ public final class Feed implements AutoCloseable {
                     problem = "";
                 }
                 if (!more) {
-                    LockSupport.parkNanos(PAUSE_NANOS);
+                    LockSupport.parkNanos(pauseNanos);
                 }
             } catch (CopyException | RuntimeException e) {
                 begun.clear();

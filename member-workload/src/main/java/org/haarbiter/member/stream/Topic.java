@@ -6,7 +6,7 @@ import org.haarbiter.member.copies.CopyException;
 import org.haarbiter.member.copies.Entry;
 
 /** Messages in the order of their parts, for whoever knows his own place in each. For any thread. */
-interface Topic {
+public interface Topic {
     /**
      * How many messages each part has had.
      *

@@ -17,9 +17,9 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.copies.Copies;
@@ -116,12 +116,17 @@ class MemberServerTest {
     void aLoadThatReachesNobodyLeavesTheLedgerAndAnEmptyOneIsNotJudged() throws IOException {
         String ledger =
                 Files.writeString(directory.resolve("ledger"), "earlier").toString();
-        assertThat(new CommandLine(new MemberMain()).execute("load", "--url", "http://127.0.0.1:1", "--ledger", ledger))
+        assertThat(MemberMain.execute("load", "--url", "http://127.0.0.1:1", "--ledger", ledger))
                 .isNotZero();
         assertThat(Path.of(ledger)).hasContent("earlier");
-        Files.writeString(Path.of(ledger), "");
         String settings = directory.resolve("member.yaml").toString();
-        assertThat(new CommandLine(new MemberMain()).execute("--config", settings, "verify", "--ledger", ledger))
+        for (String wrong : List.of("", "{}", "null", "junk")) {
+            Files.writeString(Path.of(ledger), wrong);
+            assertThat(MemberMain.execute("--config", settings, "verify", "--ledger", ledger))
+                    .as(wrong)
+                    .isEqualTo(CommandLine.ExitCode.USAGE);
+        }
+        assertThat(MemberMain.execute("load", "--url", "localhost:8080", "--ledger", ledger))
                 .isEqualTo(CommandLine.ExitCode.USAGE);
     }
 
@@ -147,34 +152,27 @@ class MemberServerTest {
         }
     }
 
-    /** Its clients ask again after a second; the service goes on for all others. */
+    /** {@code MemberShardsIT} sees that the clients of other groups aren't slower for it. */
     @Test
-    void aGroupThatIsSilentHoldsUpNobodyElse() {
-        // Java loads what the first request needs.
-        refuses("member: 'six'", "GET", "/members/six");
+    void theClientsOfASilentGroupAreToldToAskAgain() {
         List<CompletableFuture<HttpResponse<String>>> all = new ArrayList<>();
         for (int i = 1; i <= MANY; i++) {
             all.add(ask("GET", "/members/" + i));
         }
-        long began = System.nanoTime();
-        refuses("member: 'seven'", "GET", "/members/seven");
-        // Behind the others it would wait three times as long as they do.
-        assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(Duration.ofMillis(2 * PATIENCE_MILLIS));
         for (CompletableFuture<HttpResponse<String>> one : all) {
             HttpResponse<String> answer = one.join();
             assertThat(answer.statusCode()).as(answer.body()).isEqualTo(503);
             assertThat(answer.headers().firstValue("Retry-After")).contains("1");
             assertThat(answer.body()).contains("group a doesn't answer");
         }
-        // By now it has been away for longer than anybody waits: one still tries, and the others hear at once.
-        boolean heardAtOnce = false;
-        for (int i = 0; i < TRIES && !heardAtOnce; i++) {
-            CompletableFuture<HttpResponse<String>> tries = ask("GET", "/members/1");
-            LockSupport.parkNanos(Duration.ofMillis(PATIENCE_MILLIS / 5).toNanos());
-            assertThat(ask("GET", "/members/2").join().statusCode()).isEqualTo(503);
-            heardAtOnce = !tries.isDone();
-            tries.join();
+        // By now it has been away for longer than anybody waits: each client hears that at once, also if it is the only
+        // one.
+        List<Duration> took = new ArrayList<>();
+        for (int i = 0; i < TRIES; i++) {
+            long began = System.nanoTime();
+            assertThat(ask("GET", "/members/1").join().statusCode()).isEqualTo(503);
+            took.add(Duration.ofNanos(System.nanoTime() - began));
         }
-        assertThat(heardAtOnce).isTrue();
+        assertThat(Collections.min(took)).isLessThan(Duration.ofMillis(PATIENCE_MILLIS / 2));
     }
 }

@@ -328,6 +328,20 @@ class BindingsTest {
     }
 
     @Test
+    void whoFoundTheAccountHisAlreadyBindsNothingWhenHisRequestComesAgain() throws Exception {
+        Shards shards = Shards.EMPTY;
+        for (Request request : List.<Request>of(
+                bindings -> bindings.bind(1, ACCOUNT, "a"),
+                bindings -> bindings.bind(1, ACCOUNT, "b"),
+                bindings -> bindings.unbind(1, ACCOUNT, "x"),
+                bindings -> bindings.bind(1, ACCOUNT, "b"))) {
+            shards = run(shards, request);
+        }
+        assertThat(shards.bound()).isEmpty();
+        assertThat(shards.owner()).isNull();
+    }
+
+    @Test
     void oneTokenForTwoMembersGivesTheAccountToOne() throws Exception {
         explore(List.of(
                 bindings -> bindings.bind(1, ACCOUNT, "a"),

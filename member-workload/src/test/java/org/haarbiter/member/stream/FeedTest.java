@@ -66,6 +66,11 @@ class FeedTest {
         }
 
         @Override
+        public Map<String, Entry> entries(Collection<String> ids) {
+            throw new UnsupportedOperationException("only an audit asks");
+        }
+
+        @Override
         public Map<String, Long> positions(Collection<String> parts) {
             return places;
         }
@@ -85,7 +90,7 @@ class FeedTest {
     private final List<String> filled = new ArrayList<>();
 
     private Feed feed(Copy copy) {
-        return new Feed("search-north", queue, copy, (lacking, begins) -> filled.add(lacking));
+        return new Feed("search-north", queue, copy, (lacking, begins) -> filled.add(lacking), Feed.PAUSE);
     }
 
     private void change(String member, long version) {

@@ -1,0 +1,67 @@
+package org.haarbiter.member.copies;
+
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.api.HttpLimits;
+import org.haarbiter.words.Endpoint;
+import org.junit.jupiter.api.Test;
+
+/** What a cluster's refusals mean. A feed goes on behind a document that is left out, and says that the cluster has it. */
+class SearchClusterTest {
+    private static void put(int status, String answer) throws IOException, CopyException {
+        // Those of the first server in a process count for all, the service's too.
+        HttpLimits.set(10_000);
+        HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        node.createContext("/", exchange -> {
+            byte[] body = answer.getBytes(StandardCharsets.UTF_8);
+            exchange.sendResponseHeaders(status, body.length);
+            try (OutputStream out = exchange.getResponseBody()) {
+                out.write(body);
+            }
+        });
+        node.start();
+        List<Endpoint> nodes =
+                List.of(new Endpoint("127.0.0.1", node.getAddress().getPort()));
+        try (SearchCluster cluster = new SearchCluster("members", new MemberSettings.Cluster(nodes, null, null))) {
+            cluster.put(List.of(new Entry("7", 1, "{}")));
+        } finally {
+            node.stop(0);
+        }
+    }
+
+    private static String item(String type, String reason) {
+        return """
+                {"items": [{"index": {"_id": "7", "status": 400, "error": {"type": "%s", "reason": "%s"}}}]}""".formatted(type, reason);
+    }
+
+    private static String whole(String reason) {
+        return """
+                {"error": {"root_cause": [{"reason": "%s"}]}}""".formatted(reason);
+    }
+
+    @Test
+    void aDocumentThatNoClusterCouldTakeIsLeftOut() {
+        assertThatCode(() -> put(200, item("document_parsing_exception", "failed to parse")))
+                .doesNotThrowAnyException();
+        assertThatCode(() -> put(400, whole("Validation Failed: 1: id is too long")))
+                .doesNotThrowAnyException();
+    }
+
+    @Test
+    void aClusterThatTakesNoDocumentsHoldsUpItsFeed() {
+        assertThatThrownBy(() -> put(200, item("index_closed_exception", "closed")))
+                .hasMessageContaining("closed");
+        assertThatThrownBy(() -> put(200, item("illegal_argument_exception", "no write index is defined")))
+                .hasMessageContaining("no write index");
+        assertThatThrownBy(() -> put(400, whole("no write index is defined"))).hasMessageContaining("no write index");
+    }
+}
