@@ -20,7 +20,7 @@
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-cli</artifactId></dependency>
     <dependency><groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId></dependency>
     <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>member-workload</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>org.haarbiter</groupId><artifactId>member-workload</artifactId></dependency>
     <!-- Clients of Redis Sentinel, as applications use them. -->
     <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><scope>test</scope></dependency>
@@ -52,7 +52,7 @@
 
   <profiles>
     <profile>
-      <!-- Tests of single engines mostly wait: three at once, after the others. With -Dit.test there is one run, as plugins do it. -->
+      <!-- Tests of single servers mostly wait: three at once, after the others. With -Dit.test there is one run, as plugins do it. -->
       <id>engines-at-once</id>
       <activation><property><name>!it.test</name></property></activation>
       <build>
@@ -62,14 +62,14 @@
             <executions>
               <execution>
                 <id>default</id>
-                <configuration><excludes><exclude>**/engine/*IT.java</exclude></excludes></configuration>
+                <configuration><excludes><exclude>**/engine/*IT.java</exclude><exclude>**/MemberShardsIT.java</exclude></excludes></configuration>
               </execution>
               <execution>
                 <id>engines</id>
                 <goals><goal>integration-test</goal></goals>
                 <configuration>
                   <forkCount>1</forkCount>
-                  <includes><include>**/engine/*IT.java</include></includes>
+                  <includes><include>**/engine/*IT.java</include><include>**/MemberShardsIT.java</include></includes>
                   <properties>
                     <configurationParameters>
                       junit.jupiter.execution.parallel.enabled = true

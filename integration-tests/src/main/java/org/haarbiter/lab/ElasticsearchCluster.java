@@ -5,9 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
-import java.util.SortedMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -319,12 +317,6 @@ public final class ElasticsearchCluster implements DatabaseServer {
             }
         }
         throw last;
-    }
-
-    /** Up to where it holds these partitions of the stream, by its checkpoints. */
-    SortedMap<String, Long> positions(Collection<String> partitions) throws IOException {
-        return MessageStream.positions(
-                new ElasticsearchNode.Answer(200, look("POST", "/_mget", MessageStream.positionsQuery(partitions))));
     }
 
     /** The node that is elected master; throws where the nodes that answer know none. */

@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.lab.HistoryCheck.Writer;
 import org.haarbiter.lab.MessageStream.Bulk;
-import org.haarbiter.lab.MessageStream.Message;
+import org.haarbiter.member.copies.Entry;
 import org.haarbiter.words.Endpoint;
 
 /**
@@ -119,9 +119,10 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
                 Bulk bulk = new Bulk();
                 long reached = position;
                 // More than this one where the server refused those before it: a checkpoint has no gaps below it.
-                for (Message message : stream.after(partition, position, MOST_MESSAGES)) {
+                for (Entry message :
+                        stream.after(partition, position, MOST_MESSAGES).entries()) {
                     bulk.document(ElasticsearchCluster.WRITES, message);
-                    reached = message.number();
+                    reached = message.version();
                 }
                 bulk.checkpoint(partition, position, stream.end(partition));
                 String refusal = MessageStream.refusal(

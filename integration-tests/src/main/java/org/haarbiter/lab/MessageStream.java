@@ -14,11 +14,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.copies.Entry;
+import org.haarbiter.member.copies.SearchCluster;
+import org.haarbiter.member.stream.Feed;
+import org.haarbiter.member.stream.Topic;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The message queue between Elasticsearch clusters, in this process, which the tests never kill. A partition is a sequence of
+ * The message queue between Elasticsearch clusters for clients that write to a cluster themselves. It is in this process: they append to it from
+ * hosts that are cut off, and what they appended is their ledger. The consumer is the shipped one, {@link Feed}. A partition is a sequence of
  * messages with numbers from 1 on. A document's version is its message's number, so a message may be applied again, and late.
  *
  * <p>Each cluster has a <i>checkpoint document</i> for a partition, in the index {@value #CHECKPOINTS}: {@code position}, up to
@@ -28,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Threads: any.
  */
-public final class MessageStream implements AutoCloseable {
+public final class MessageStream implements Topic, AutoCloseable {
 
     /** Index of the checkpoint documents; their ids are the names of the partitions. */
     public static final String CHECKPOINTS = "ha-checkpoint";
@@ -36,18 +42,12 @@ public final class MessageStream implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int CONFLICT = 409;
 
-    /**
-     * A message: the document that it writes.
-     *
-     * @param number 1 and up in its partition; the document's version
-     * @param id the document's
-     * @param body JSON, in one line
-     */
-    public record Message(long number, String id, String body) {}
+    /** Shorter than that of {@code member feed}: a switch waits for two of them, and the figures are to be the arbiter's. */
+    private static final Duration PAUSE = Duration.ofMillis(50);
 
-    private final SortedMap<String, List<Message>> partitions = new TreeMap<>();
+    private final SortedMap<String, List<Entry>> partitions = new TreeMap<>();
     private final Deque<String> idle = new ArrayDeque<>();
-    private final List<Feed> feeds = new ArrayList<>();
+    private final List<Feed> feeds = new CopyOnWriteArrayList<>();
 
     /** A stream with one partition, so that its consumers have something to tell of from the beginning. */
     public MessageStream() {
@@ -56,28 +56,34 @@ public final class MessageStream implements AutoCloseable {
 
     /** Appends a message, to a partition that may be new, and hands back its number. */
     public synchronized long append(String partition, String id, String body) {
-        List<Message> messages = partitions.computeIfAbsent(partition, p -> new ArrayList<>());
-        messages.add(new Message(messages.size() + 1L, id, body));
+        List<Entry> messages = partitions.computeIfAbsent(partition, p -> new ArrayList<>());
+        messages.add(new Entry(id, messages.size() + 1L, body));
         return messages.size();
     }
 
-    /** The newest number of each partition, by name. */
-    public synchronized SortedMap<String, Long> ends() {
-        SortedMap<String, Long> ends = new TreeMap<>();
+    @Override
+    public synchronized Ends ends() {
+        Map<String, Long> ends = new TreeMap<>();
         partitions.forEach((partition, messages) -> ends.put(partition, (long) messages.size()));
-        return ends;
+        return new Ends(ends, System.currentTimeMillis());
     }
 
-    /** The newest number of a partition; 0 where it is empty. */
+    @Override
     public synchronized long end(String partition) {
         return partitions.getOrDefault(partition, List.of()).size();
     }
 
-    /** The messages after a position, oldest first; {@code most} of them at most. */
-    public synchronized List<Message> after(String partition, long position, int most) {
-        List<Message> messages = partitions.getOrDefault(partition, List.of());
+    @Override
+    public long dropped(String partition) {
+        return 0;
+    }
+
+    @Override
+    public synchronized Messages after(String partition, long position, int most) {
+        List<Entry> messages = partitions.getOrDefault(partition, List.of());
         int from = (int) Math.min(position, messages.size());
-        return List.copyOf(messages.subList(from, Math.min(messages.size(), from + most)));
+        int to = Math.min(messages.size(), from + most);
+        return new Messages(List.copyOf(messages.subList(from, to)), to);
     }
 
     /** A partition that nobody else appends to until it is given back: whoever has it knows what its cluster holds of it. */
@@ -95,38 +101,35 @@ public final class MessageStream implements AutoCloseable {
         idle.add(partition);
     }
 
-    /** Starts a consumer for this cluster, which applies what it lacks every 50 ms. */
-    public Feed feed(ElasticsearchCluster cluster) {
-        return feed(cluster, Host.here(), 50);
-    }
-
-    /**
-     * The same from another host, or at another pace.
-     *
-     * @param everyMillis between the beginnings of two bulks; at least 1
-     */
-    public synchronized Feed feed(ElasticsearchCluster cluster, Host host, int everyMillis) {
-        Feed feed = new Feed(this, cluster, host, everyMillis);
-        feeds.add(feed);
-        return feed;
+    /** Starts the consumer of {@code member feed} for this cluster, with its connections on that host. */
+    public void feed(ElasticsearchCluster cluster, Host host) throws IOException {
+        MemberSettings.Cluster nodes = new MemberSettings.Cluster(
+                cluster.nodes().stream().map(ElasticsearchNode::http).toList(), null, null);
+        try {
+            // Threads are on the host of the thread that has started them.
+            feeds.add(host.call(() -> Feed.start(
+                    cluster.name(),
+                    this,
+                    new SearchCluster(ElasticsearchCluster.STREAM_WRITES, nodes),
+                    (copy, begins) -> false,
+                    PAUSE)));
+        } catch (Exception e) {
+            throw new IOException("feeding " + cluster.name() + ": " + e, e);
+        }
     }
 
     /** Ends all consumers. */
     @Override
     public void close() {
-        List<Feed> ending;
-        synchronized (this) {
-            ending = List.copyOf(feeds);
-        }
-        ending.forEach(Feed::close);
+        feeds.forEach(Feed::close);
     }
 
     /** A {@code _bulk} request under construction. */
     static final class Bulk {
         private final StringBuilder lines = new StringBuilder();
 
-        void document(String index, Message message) {
-            add(index, message.id(), message.number(), message.body());
+        void document(String index, Entry message) {
+            add(index, message.id(), message.version(), message.body());
         }
 
         void checkpoint(String partition, long position, long end) {
@@ -196,146 +199,5 @@ public final class MessageStream implements AutoCloseable {
                     found.path("_source").path("position").asLong());
         }
         return positions;
-    }
-
-    /**
-     * A consumer: brings a cluster, from its checkpoints on, what it lacks, and renews the checkpoints at least each 50 ms as a sign of
-     * life. It asks another node when one doesn't answer. Threads: any.
-     */
-    public static final class Feed implements AutoCloseable {
-
-        private static final int CONNECT_MILLIS = 500;
-        private static final int ANSWER_MILLIS = 2_000;
-        private static final int MOST_MESSAGES = 1_000;
-        private static final long SIGN_NANOS = 50_000_000L;
-        private static final long END_LIMIT_MILLIS = 5_000;
-
-        private final MessageStream stream;
-        private final ElasticsearchCluster cluster;
-        private final long everyNanos;
-        private final Thread thread;
-        private volatile boolean running = true;
-        private volatile String lastFailure = "";
-        private int node;
-        private @Nullable HttpSession session;
-        private long signNanos = System.nanoTime() - SIGN_NANOS;
-
-        private Feed(MessageStream stream, ElasticsearchCluster cluster, Host host, int everyMillis) {
-            if (everyMillis < 1) {
-                throw new IllegalArgumentException("everyMillis: " + everyMillis + " (must be at least 1)");
-            }
-            this.stream = stream;
-            this.cluster = cluster;
-            this.everyNanos = everyMillis * 1_000_000L;
-            this.thread = host.threads("feeds-" + cluster.name()).newThread(this::run);
-            thread.start();
-        }
-
-        private void run() {
-            while (running) {
-                long due = System.nanoTime() + everyNanos;
-                try {
-                    step();
-                    lastFailure = "";
-                } catch (IOException e) {
-                    lastFailure = String.valueOf(e.getMessage());
-                    node++;
-                    session = null;
-                }
-                LockSupport.parkNanos(due - System.nanoTime());
-            }
-        }
-
-        private void step() throws IOException {
-            SortedMap<String, Long> ends = stream.ends();
-            if (ends.isEmpty()) {
-                return;
-            }
-            // Asked each time: a cluster that was emptied, or that its clients write to, is where it says, not where we
-            // left it.
-            SortedMap<String, Long> positions = positions(ask("/_mget", positionsQuery(ends.keySet())));
-            boolean moved = false;
-            Bulk documents = new Bulk();
-            for (Map.Entry<String, Long> one : positions.entrySet()) {
-                List<Message> lacking = stream.after(one.getKey(), one.getValue(), MOST_MESSAGES);
-                for (Message message : lacking) {
-                    documents.document(ElasticsearchCluster.STREAM_WRITES, message);
-                    one.setValue(message.number());
-                    moved = true;
-                }
-            }
-            if (moved) {
-                send(documents);
-            }
-            long now = System.nanoTime();
-            if (moved || now - signNanos >= SIGN_NANOS) {
-                Bulk checkpoints = new Bulk();
-                positions.forEach((partition, position) ->
-                        checkpoints.checkpoint(partition, position, Math.max(position, stream.end(partition))));
-                send(checkpoints);
-                signNanos = now;
-            }
-        }
-
-        private void send(Bulk bulk) throws IOException {
-            String refusal = refusal(ask("/_bulk?timeout=1s", bulk.toString()));
-            if (refusal != null) {
-                throw new IOException(cluster.name() + " refuses the stream: " + refusal);
-            }
-        }
-
-        private ElasticsearchNode.Answer ask(String path, String body) throws IOException {
-            HttpSession open = session;
-            if (open == null) {
-                List<ElasticsearchNode> nodes = cluster.nodes();
-                open = new HttpSession(
-                        nodes.get(Math.floorMod(node, nodes.size())).http(), CONNECT_MILLIS);
-                session = open;
-            }
-            return open.ask("POST", path, body, ANSWER_MILLIS);
-        }
-
-        /** Waits until the cluster's checkpoints say that it holds all that is in the queue at this moment. */
-        public void awaitCaughtUp(Duration limit) throws IOException {
-            SortedMap<String, Long> wanted = stream.ends();
-            SortedMap<String, Long> reached = new TreeMap<>();
-            long deadline = System.nanoTime() + limit.toNanos();
-            while (true) {
-                try {
-                    reached = cluster.positions(wanted.keySet());
-                } catch (IOException e) {
-                    lastFailure = String.valueOf(e.getMessage());
-                }
-                if (holds(reached, wanted)) {
-                    return;
-                }
-                if (System.nanoTime() - deadline > 0) {
-                    throw new IOException(cluster.name() + " holds " + reached + " of the stream after "
-                            + limit.toMillis() + " ms (must be " + wanted + "); " + lastFailure);
-                }
-                LockSupport.parkNanos(10_000_000L);
-            }
-        }
-
-        private static boolean holds(SortedMap<String, Long> reached, SortedMap<String, Long> wanted) {
-            return wanted.entrySet().stream().allMatch(e -> reached.getOrDefault(e.getKey(), 0L) >= e.getValue());
-        }
-
-        /** Why the last attempt failed; empty when it didn't. */
-        public String lastFailure() {
-            return lastFailure;
-        }
-
-        /** Ends it; what is under way may still be applied. */
-        @Override
-        public void close() {
-            running = false;
-            LockSupport.unpark(thread);
-            try {
-                thread.join(END_LIMIT_MILLIS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
-        }
     }
 }

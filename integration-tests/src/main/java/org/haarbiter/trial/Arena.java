@@ -71,7 +71,6 @@ public final class Arena implements AutoCloseable {
     private static final int DNS_PORT = 15_353;
     private static final long MEMORY_BYTES = 4L << 30;
     private static final Duration START_LIMIT = Duration.ofSeconds(60);
-    private static final int FEED_MILLIS = 50;
 
     private static final int ELECTABLE_CLUSTERS = 2;
 
@@ -239,7 +238,7 @@ public final class Arena implements AutoCloseable {
         clusters = started.servers();
         started.openByHand();
         for (ElasticsearchCluster cluster : clusters) {
-            stream.feed(cluster, host(dnsHost()), FEED_MILLIS);
+            stream.feed(cluster, host(dnsHost()));
         }
         closing.add(stream);
         return started;
