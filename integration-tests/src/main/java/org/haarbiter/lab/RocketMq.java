@@ -101,6 +101,9 @@ public final class RocketMq implements AutoCloseable {
                 "--add-opens=java.base/java.lang=ALL-UNNAMED",
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
+                // Only the start is quicker for it.
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:-BytecodeVerificationRemote",
                 "-Duser.home=" + work,
                 "-Drocketmq.home.dir=" + work,
                 "-cp",
@@ -119,12 +122,17 @@ public final class RocketMq implements AutoCloseable {
 
     /** Starts all of it, and waits until a master takes messages. */
     public void start() throws IOException {
+        launch();
+        ServerProcess unused = master();
+    }
+
+    /** The same without waiting, which {@link #master} does. */
+    public void launch() throws IOException {
         names.start();
         awaitPort(CONTROLLER);
         for (ServerProcess broker : brokers) {
             broker.start();
         }
-        ServerProcess unused = master();
     }
 
     private void awaitPort(int port) throws IOException {

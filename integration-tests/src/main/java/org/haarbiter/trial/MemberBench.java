@@ -5,7 +5,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -14,6 +16,8 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.haarbiter.lab.DataClient;
 import org.haarbiter.lab.HistoryCheck;
@@ -42,6 +46,7 @@ public final class MemberBench implements Callable<Integer> {
     private static final int READERS_RATE = 10;
 
     private static final int READS = 20;
+    private static final int BARE_ROWS = 1_000;
     private static final int WARM_SECONDS = 20;
     private static final int LATENCY_SECONDS = 60;
 
@@ -80,7 +85,9 @@ public final class MemberBench implements Callable<Integer> {
             return CommandLine.ExitCode.USAGE;
         }
         Path work = Arena.passingWorkDirectory("ha-arbiter-member-bench-");
-        try (MemberFleet fleet = new MemberFleet(work, ArenaPlan.Layout.ONE_MACHINE, MemberFleet.Copies.NONE)) {
+        try (MemberFleet fleet =
+                new MemberFleet(work, ArenaPlan.Layout.ONE_MACHINE, MemberFleet.Copies.NONE, part -> {})) {
+            fleet.warmUp();
             if (runs > 0) {
                 outages(fleet, work);
             }
@@ -121,6 +128,11 @@ public final class MemberBench implements Callable<Integer> {
                 service[run] = clients.join().path("longestGapMillis").asDouble();
                 bare[run] = direct.history().longestSilenceMillis();
             }
+            Ended verdict =
+                    fleet.member("verify", "--ledger", work.resolve("ledger").toString());
+            if (verdict.code() != 0) {
+                throw new IOException("member verify: " + verdict.said());
+            }
             primary.awaitEnd(LIMIT);
             primary.start();
             FailoverBench.awaitWhole(fleet.arena(), primary.name());
@@ -138,7 +150,7 @@ public final class MemberBench implements Callable<Integer> {
         figures.put(name, spread);
     }
 
-    private void costs(MemberFleet fleet, Path work) throws IOException, InterruptedException {
+    private void costs(MemberFleet fleet, Path work) throws IOException, SQLException, InterruptedException {
         long server = fleet.primary().pid();
         long service = fleet.service().pid();
         double[] before = {ProcessFigures.processorSeconds(server), ProcessFigures.processorSeconds(service)};
@@ -146,8 +158,9 @@ public final class MemberBench implements Callable<Integer> {
         int bindings = done(work.resolve("ledger"));
         double[] bound = {ProcessFigures.processorSeconds(server), ProcessFigures.processorSeconds(service)};
         JsonNode readers = load(fleet, fleet.url(), READERS_RATE, READS, COST_SECONDS, work.resolve("ledger"));
-        int reads = readers.path("reads").asInt();
+        int reads = readers.at("/reads/answered/count").asInt();
         double read = ProcessFigures.processorSeconds(server);
+        double served = ProcessFigures.processorSeconds(service);
         int writes;
         try (WriteLoad direct = WriteLoad.start(
                 fleet.arena().byName(), WriteLoad.Behaviour.of(4, RATE).startingAt(1_000_000_000L))) {
@@ -166,9 +179,13 @@ public final class MemberBench implements Callable<Integer> {
             looks = direct.reads().size();
         }
         double looked = ProcessFigures.processorSeconds(server);
+        SqlServer primary = fleet.primary();
+        int transactions = RATE * COST_SECONDS;
+        double changed = transactions(primary, transactions);
         double binding = (bound[0] - before[0]) / Math.max(1, bindings);
         cost("MySQL, for a binding or its end", "mysql_ms_a_binding", bound[0] - before[0], bindings);
         cost("MySQL, for a bare insert", "mysql_ms_an_insert", inserted - read, writes);
+        cost("MySQL, for a bare transaction", "mysql_ms_a_transaction", changed, transactions);
         cost(
                 "MySQL, for a member that is read",
                 "mysql_ms_a_read",
@@ -176,6 +193,36 @@ public final class MemberBench implements Callable<Integer> {
                 reads);
         cost("MySQL, for a bare select", "mysql_ms_a_select", looked - inserted, looks);
         cost("the service, for a binding or its end", "service_ms_a_binding", bound[1] - before[1], bindings);
+        cost(
+                "the service, for a member that is read",
+                "service_ms_a_read",
+                served - bound[1] - (bound[1] - before[1]) / Math.max(1, bindings) * done(work.resolve("ledger")),
+                reads);
+    }
+
+    /** As {@code sysbench oltp_write_only} makes them: two updates, a delete and an insert. Returns the server's processor time, in s. */
+    private static double transactions(SqlServer primary, int count) throws IOException, SQLException {
+        try (Connection connection = primary.root();
+                Statement statement = connection.createStatement()) {
+            statement.execute("CREATE TABLE app.bare (id INT PRIMARY KEY, k INT, c CHAR(120), pad CHAR(60), KEY (k))");
+            statement.execute("INSERT INTO app.bare VALUES "
+                    + IntStream.range(0, BARE_ROWS)
+                            .mapToObj(id -> "(" + id + ", " + id + ", '', '')")
+                            .collect(Collectors.joining(",")));
+            double before = ProcessFigures.processorSeconds(primary.pid());
+            long start = System.nanoTime();
+            for (int i = 0; i < count; i++) {
+                LockSupport.parkNanos(start + i * 1_000_000_000L / RATE - System.nanoTime());
+                int id = i % BARE_ROWS;
+                statement.execute("BEGIN");
+                statement.execute("UPDATE app.bare SET k=k+1 WHERE id=" + (7 * id) % BARE_ROWS);
+                statement.execute("UPDATE app.bare SET c='" + i + "' WHERE id=" + (11 * id) % BARE_ROWS);
+                statement.execute("DELETE FROM app.bare WHERE id=" + id);
+                statement.execute("INSERT INTO app.bare VALUES (" + id + ", " + i + ", '', '')");
+                statement.execute("COMMIT");
+            }
+            return ProcessFigures.processorSeconds(primary.pid()) - before;
+        }
     }
 
     /** Clients take some accounts away again, which is as much work as to bind them. */
@@ -200,6 +247,12 @@ public final class MemberBench implements Callable<Integer> {
             server.asRoot(
                     "SET GLOBAL table_definition_cache=20000",
                     "SET GLOBAL table_open_cache=20000",
+                    "SET GLOBAL max_connections="
+                            + (200
+                                    + 4
+                                            * shards.stream()
+                                                    .mapToInt(Integer::intValue)
+                                                    .sum()),
                     "SET GLOBAL innodb_buffer_pool_size=268435456",
                     "DO innodb_set_open_files_limit(" + (1_000 + most * (TABLES.length + 2)) + ")");
         }
@@ -216,10 +269,12 @@ public final class MemberBench implements Callable<Integer> {
             for (int i = 0; i < shards.size(); i++) {
                 figures.put("shards_" + shards.get(i), seen.get(i));
                 System.out.printf(
-                        "%-40s half of the bindings within %d ms, 99 of 100 within %d ms%n",
+                        "%-40s half of the bindings within %d ms, 99 of 100 within %d ms; %d threads, %d MB%n",
                         shards.get(i) + " shards",
                         seen.get(i).path("p50Millis").asLong(),
-                        seen.get(i).path("p99Millis").asLong());
+                        seen.get(i).path("p99Millis").asLong(),
+                        ProcessFigures.threads(services.get(i).pid()),
+                        ProcessFigures.residentMegabytes(services.get(i).pid()));
             }
         } finally {
             for (ServerProcess service : services) {
@@ -249,7 +304,7 @@ public final class MemberBench implements Callable<Integer> {
         List<String> looks = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             for (String table : TABLES) {
-                looks.add("DO (SELECT COUNT(*) FROM member_" + count + "_" + i + "." + table + ")");
+                looks.add("DO (SELECT COUNT(*) FROM member_" + count + "_" + i + "_0." + table + ")");
             }
         }
         primary.asRoot(looks.toArray(new String[0]));

@@ -23,9 +23,9 @@ public final class MemberDemo implements Callable<Integer> {
     private static final String LOST_SITE = "south";
 
     /** Searches a second. */
-    private static final int ORDERS_RATE = 5;
+    private static final int ORDERS_RATE = 2;
 
-    private static final int FLOOD = 50;
+    private static final int FLOOD = 20;
 
     private static final long BEFORE_NANOS = 7_000_000_000L;
 
@@ -75,8 +75,8 @@ public final class MemberDemo implements Callable<Integer> {
         Path work = Arena.passingWorkDirectory("ha-arbiter-demo-");
         Demo.say("everything's files are in " + work);
         Demo.say(
-                "starting BIND, 3 masters, 3 MySQL servers for the members, 3 Redis servers in each of two centres, 2 Elasticsearch"
-                        + " clusters, an agent beside each, RocketMQ with 2 brokers, and the service (takes two minutes)");
+                "starting BIND, 3 masters, 2 groups of 3 MySQL servers for the members, 3 Redis servers in each of two centres, 2 Elasticsearch"
+                        + " clusters, an agent beside each, RocketMQ with 2 brokers, and the service (takes two to three minutes on two cores)");
         int code;
         ArenaPlan.Layout layout = switch (fault) {
             case PARTITION -> ArenaPlan.Layout.SERVERS_APART;
@@ -85,7 +85,7 @@ public final class MemberDemo implements Callable<Integer> {
         };
         MemberFleet.Copies copies =
                 fault == Target.ELASTICSEARCH ? MemberFleet.Copies.WITH_MARKET : MemberFleet.Copies.USUAL;
-        try (MemberFleet fleet = new MemberFleet(work, layout, copies)) {
+        try (MemberFleet fleet = new MemberFleet(work, layout, copies, Demo::say)) {
             code = play(fleet, work.resolve("ledger").toString());
         } catch (IOException | SQLException | RuntimeException e) {
             code = Demo.failed(e);
@@ -127,6 +127,7 @@ public final class MemberDemo implements Callable<Integer> {
     }
 
     private int play(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
+        fleet.warmUp();
         if (fault == Target.SITE) {
             Demo.say("the primary goes to the south, which will be lost");
             fleet.lead(LOST_SITE);

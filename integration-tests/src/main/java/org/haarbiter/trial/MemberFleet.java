@@ -12,7 +12,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.haarbiter.lab.Account;
 import org.haarbiter.lab.DatabaseServer;
@@ -22,17 +24,21 @@ import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.RocketMq;
 import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.SqlServer;
+import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The member data path as a user runs it: an arbiter with a group of MySQL servers for the members, a group of Redis servers for each of two
+ * The member data path as a user runs it: an arbiter with two groups of MySQL servers for the members, a group of Redis servers for each of two
  * centres, and a group of two Elasticsearch clusters; RocketMQ between them, the service, and what feeds the copies. Everything is on this
  * machine. One thread.
  */
 final class MemberFleet implements AutoCloseable {
-    /** A laptop has one group for all 16 shards. */
+    /** Of each group. */
     static final int SERVERS = 3;
+
+    /** Has the other half of the shards, and is never struck: half of the bindings need both groups. */
+    static final String SECOND = "members-b";
 
     /** The group of search clusters. */
     static final String SEARCH = "search";
@@ -42,8 +48,11 @@ final class MemberFleet implements AutoCloseable {
 
     /** What stands beside the members' servers. */
     enum Copies {
+        /** Nor a second group: bare clients of the one are to see the same outage. */
         NONE,
-        /** A cache in each centre, two search clusters, and the stream that feeds them. */
+        /** A cache in each centre, one search cluster without agents, and the stream that feeds them. */
+        ONE_CLUSTER,
+        /** The same with two search clusters, which the arbiter keeps. */
         USUAL,
         /** And {@link #MARKET}. */
         WITH_MARKET
@@ -61,10 +70,10 @@ final class MemberFleet implements AutoCloseable {
     private static final int WARM_SECONDS = 8;
 
     /** Searches a second that {@link #MARKET} may ask for. */
-    static final int MARKET_RATE = 20;
+    static final int MARKET_RATE = 5;
 
-    /** Bindings a second: more than 30 processes share this machine. */
-    static final int RATE = 30;
+    /** Bindings a second. At rest the 40 processes take one processor; with 30 a second two were so busy that a request took seconds. */
+    static final int RATE = Math.min(100, 5 * Runtime.getRuntime().availableProcessors());
 
     private static final Duration LIMIT = Duration.ofMinutes(2);
 
@@ -84,8 +93,9 @@ final class MemberFleet implements AutoCloseable {
      *
      * @param layout where each server has a host of its own, so have the caches' and the clusters'; the service, the stream and the clients are where
      *     nobody is cut off
+     * @param progress hears of each part that is up
      */
-    MemberFleet(Path work, ArenaPlan.Layout layout, Copies copies)
+    MemberFleet(Path work, ArenaPlan.Layout layout, Copies copies, Consumer<String> progress)
             throws IOException, SQLException, InterruptedException {
         this.work = work;
         this.copies = copies;
@@ -99,13 +109,13 @@ final class MemberFleet implements AutoCloseable {
                         "normal",
                         "lossless",
                         "redis: {durability: bounded}\n")
-                .withNeighbours(Stream.of(hosts("north"), hosts("south"))
+                .withNeighbours(Stream.of(hosts("north"), hosts("south"), servers(SECOND))
                         .flatMap(List::stream)
                         .toList()));
         this.service = program("member", "serve");
         this.feed = program("feed", "feed");
         try {
-            start();
+            start(progress);
         } catch (IOException | SQLException | InterruptedException | RuntimeException e) {
             close();
             throw e;
@@ -114,12 +124,15 @@ final class MemberFleet implements AutoCloseable {
 
     /** The hosts of a site's cache and search cluster. */
     private static List<String> hosts(String site) {
-        List<String> hosts = new ArrayList<>();
-        for (int i = 1; i <= Arena.NEIGHBOURS_MEMBERS; i++) {
-            hosts.add("cache-" + site + "-" + i);
-        }
+        List<String> hosts = new ArrayList<>(servers("cache-" + site));
         hosts.add(SEARCH + (site.equals("north") ? "-1-1" : "-2-1"));
         return hosts;
+    }
+
+    private static List<String> servers(String group) {
+        return IntStream.rangeClosed(1, Arena.NEIGHBOURS_MEMBERS)
+                .mapToObj(i -> group + "-" + i)
+                .toList();
     }
 
     /** Lets a server of this site take the members' writes. */
@@ -156,28 +169,55 @@ final class MemberFleet implements AutoCloseable {
                 work.resolve(name + ".log"));
     }
 
-    private void start() throws IOException, SQLException, InterruptedException {
+    private void start(Consumer<String> progress) throws IOException, SQLException, InterruptedException {
+        List<? extends DatabaseServer> second = List.of();
         if (copies != Copies.NONE) {
-            startCopies();
+            // What takes longest to start comes first: whatever runs already takes processor time from it.
+            clusters = arena.startClusters(SEARCH, 3, copies == Copies.ONE_CLUSTER ? 1 : CLUSTERS);
+            progress.accept("the search clusters run");
+            RocketMq started = new RocketMq(work.resolve("rocketmq"), arena.clients());
+            brokers = started;
+            started.launch();
+            if (copies == Copies.WITH_MARKET) {
+                market = arena.startClusters(MARKET, 4, 1).get(0);
+            }
+            second = arena.addNeighbour(SECOND, 9, ArenaPlan.Engine.MYSQL).servers();
+            for (String centre : List.of("north", "south")) {
+                caches.put(centre, arena.addNeighbour("cache-" + centre, caches.size() + 1, ArenaPlan.Engine.REDIS));
+            }
+            ServerProcess unused = started.master();
+            progress.accept("the caches and the brokers run");
         }
         SqlServer primary = arena.awaitSteady(LIMIT);
         arena.makeWhole(LIMIT);
-        primary.asRoot(
-                "CREATE USER 'member'@'%' IDENTIFIED BY '" + PASSWORD + "'",
-                "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
+        makeAccount(primary);
+        if (!second.isEmpty()) {
+            arena.api().awaitWhole(SECOND, SERVERS, LIMIT);
+            makeAccount((SqlServer) primaryOf(SECOND, second));
+        }
         writeSettings(primary);
         demand("schema");
+        progress.accept("the shards have their tables");
         if (copies != Copies.NONE) {
-            keepCopies();
+            feed.start();
+        }
+        if (clusters.size() == CLUSTERS) {
+            clusters.get(0).openToClients(INDEX, ALIAS, true);
+            arena.keepClusters(SEARCH, ALIAS, clusters);
         }
         service.start();
         awaitLine(work.resolve("member.log"), "member: http://" + SERVICE);
         for (String centre : caches.keySet()) {
             arena.api().awaitWhole("cache-" + centre, Arena.NEIGHBOURS_MEMBERS, LIMIT);
         }
-        if (copies != Copies.NONE) {
+        if (clusters.size() == CLUSTERS) {
             arena.api().awaitWhole(SEARCH, CLUSTERS, LIMIT);
         }
+        progress.accept("the service runs");
+    }
+
+    /** For whoever looks at latencies. */
+    void warmUp() throws IOException {
         // Java compiles what is used: the first seconds' answers would say more of that than of the servers.
         Ended warm = load(WARM_SECONDS, work.resolve("warm-up").toString());
         if (warm.code() != 0) {
@@ -185,54 +225,62 @@ final class MemberFleet implements AutoCloseable {
         }
     }
 
-    private void startCopies() throws IOException {
-        RocketMq started = new RocketMq(work.resolve("rocketmq"), arena.clients());
-        brokers = started;
-        started.start();
-        for (String centre : List.of("north", "south")) {
-            caches.put(centre, arena.addNeighbour("cache-" + centre, caches.size() + 1, ArenaPlan.Engine.REDIS));
-        }
-        clusters = arena.startClusters(SEARCH, caches.size() + 1, CLUSTERS);
-        if (copies == Copies.WITH_MARKET) {
-            market = arena.startClusters(MARKET, caches.size() + 2, 1).get(0);
-        }
+    private static void makeAccount(SqlServer primary) throws SQLException {
+        primary.asRoot(
+                "CREATE USER 'member'@'%' IDENTIFIED BY '" + PASSWORD + "'",
+                "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
     }
 
-    private void keepCopies() throws IOException {
-        feed.start();
-        clusters.get(0).openToClients(INDEX, ALIAS, true);
-        arena.keepClusters(SEARCH, ALIAS, clusters);
+    private <S extends DatabaseServer> S primaryOf(String group, List<S> servers) {
+        String name = arena.api().awaitSteady(group, LIMIT);
+        return servers.stream()
+                .filter(server -> server.name().equals(name))
+                .findFirst()
+                .orElseThrow();
     }
 
     private void writeSettings(SqlServer primary) throws IOException {
         secret("member-credentials.yaml", "member", PASSWORD);
         secret("cache-credentials.yaml", Account.APPLICATION.user(), Account.APPLICATION.password());
+        int port = primary.address().port();
+        // Without copies this is a bench, which measures what a read costs the primary.
         Files.writeString(
-                settings, shards(SERVICE, primary, "member", SHARDS) + (copies == Copies.NONE ? "" : copies()));
+                settings,
+                copies == Copies.NONE
+                        ? head(SERVICE) + group(Arena.GROUP, Arena.GROUP, port, "buckets: 0-4095, schemas: " + SHARDS)
+                        : head(SERVICE)
+                                + half(Arena.GROUP, port, "0-2047")
+                                + half(SECOND, port, "2048-4095")
+                                + copies());
     }
 
-    private String shards(String listen, SqlServer primary, String prefix, int schemas) {
+    private String head(String listen) {
         return """
                 listen: "%s"
                 dns: ["%s"]
                 credentials-file: member-credentials.yaml
                 groups:
-                  members: {writes: %s, %sport: %d, buckets: 0-4095, schemas: %d, schema-prefix: %s}
-                """.formatted(
-                        listen,
-                        arena.dns().address(),
-                        arena.writeName(),
-                        // Without copies this is a bench, which measures what a read costs the primary.
-                        copies == Copies.NONE ? "" : "reads: " + arena.readName() + ", ",
-                        primary.address().port(),
-                        schemas,
-                        prefix);
+                """.formatted(listen, arena.dns().address());
+    }
+
+    /** @param arbiters the group as the arbiter calls it */
+    private static String group(String name, String arbiters, int port, String more) {
+        return "  %s: {writes: %s-rw.%s., port: %d, %s}\n".formatted(name, arbiters, Arena.ZONE, port, more);
+    }
+
+    private static String half(String name, int port, String buckets) {
+        return group(
+                name,
+                name,
+                port,
+                "reads: %s-ro.%s., buckets: %s, schemas: %d".formatted(name, Arena.ZONE, buckets, SHARDS / 2));
     }
 
     private String copies() {
         String sentinels =
                 arena.sentinels().stream().map(one -> "\"" + one + "\"").collect(Collectors.joining(", "));
-        return """
+        Endpoint first = clusters.get(0).address();
+        StringBuilder text = new StringBuilder("""
                 centre: north
                 caches:
                   north: {sentinels: [%s], group: cache-north, credentials-file: cache-credentials.yaml}
@@ -241,40 +289,52 @@ final class MemberFleet implements AutoCloseable {
                 search:
                   reads: "%s"
                   clusters:
-                    %s: {nodes: ["%s"]}
-                    %s: {nodes: ["%s"]}
                 """.formatted(
-                                sentinels,
-                                sentinels,
-                                brokers().nameServer(),
-                                new Endpoint(
-                                        SEARCH + "-rw." + Arena.ZONE,
-                                        clusters.get(0).address().port()),
-                                clusters.get(0).name(),
-                                clusters.get(0).address(),
-                                clusters.get(1).name(),
-                                clusters.get(1).address())
-                + (market == null
-                        ? ""
-                        : """
-                    %s: {nodes: ["%s"]}
-                callers:
-                  %s: {rate: %d, search: "%s"}
-                """.formatted(MARKET, market.address(), MARKET, MARKET_RATE, market.address()));
+                sentinels,
+                sentinels,
+                brokers().nameServer(),
+                clusters.size() == CLUSTERS ? new Endpoint(SEARCH + "-rw." + Arena.ZONE, first.port()) : first));
+        for (ElasticsearchCluster cluster : clusters) {
+            text.append("    %s: {nodes: [\"%s\"]}\n".formatted(cluster.name(), cluster.address()));
+        }
+        if (market != null) {
+            text.append("""
+                        %s: {nodes: ["%s"]}
+                    callers:
+                      %s: {rate: %d, search: "%s"}
+                    """.formatted(MARKET, market.address(), MARKET, MARKET_RATE, market.address()));
+        }
+        return text.toString();
     }
 
-    /** One more service, for as many schemas in the members' group, without copies; it ends with the one that is given back. */
-    ServerProcess serve(int schemas, int port) throws IOException, InterruptedException {
+    /**
+     * One more service, without copies; it ends with the one that is given back. It takes each shard for a group with a pool of its own, as in a
+     * fleet, though one server is behind them all. The schemas are {@code member_SHARDS_NUMBER_0}.
+     */
+    ServerProcess serve(int shards, int port) throws IOException, InterruptedException {
         String listen = "127.0.0.1:" + port;
-        Path file = work.resolve("member-" + schemas + ".yaml");
-        Files.writeString(file, shards(listen, primary(), "member_" + schemas, schemas));
+        int serversPort = primary().address().port();
+        StringBuilder text = new StringBuilder(head(listen));
+        for (int i = 0; i < shards; i++) {
+            text.append(group(
+                    "g" + i,
+                    Arena.GROUP,
+                    serversPort,
+                    "buckets: %d-%d, schema-prefix: member_%d_%d"
+                            .formatted(
+                                    i * ShardMap.BUCKETS / shards,
+                                    (i + 1) * ShardMap.BUCKETS / shards - 1,
+                                    shards,
+                                    i)));
+        }
+        Path file = Files.writeString(work.resolve("member-" + shards + ".yaml"), text + "connections: 4\n");
         Ended made = run(file, "schema");
         if (made.code() != 0) {
             throw new IOException("member schema: " + made.said());
         }
-        Path log = work.resolve("member-" + schemas + ".log");
+        Path log = work.resolve("member-" + shards + ".log");
         ServerProcess second = new ServerProcess(
-                "member-" + schemas,
+                "member-" + shards,
                 arena.clients(),
                 List.of("env", JAVA_OPTIONS, Arena.launcher("member"), "--config", file.toString(), "serve"),
                 log);
@@ -333,20 +393,14 @@ final class MemberFleet implements AutoCloseable {
 
     /** The server that takes the writes of a centre's cache. */
     DatabaseServer cachePrimary(String centre) {
-        String name = arena.api().awaitSteady("cache-" + centre, LIMIT);
-        return Objects.requireNonNull(caches.get(centre), centre).servers().stream()
-                .filter(server -> server.name().equals(name))
-                .findFirst()
-                .orElseThrow();
+        return primaryOf(
+                "cache-" + centre,
+                Objects.requireNonNull(caches.get(centre), centre).servers());
     }
 
     /** The search cluster that the service asks. */
     ElasticsearchCluster searchPrimary() {
-        String name = arena.api().awaitSteady(SEARCH, LIMIT);
-        return clusters.stream()
-                .filter(cluster -> cluster.name().equals(name))
-                .findFirst()
-                .orElseThrow();
+        return primaryOf(SEARCH, clusters);
     }
 
     /** As systemd would do, or a person. */

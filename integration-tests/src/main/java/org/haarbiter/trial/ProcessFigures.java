@@ -21,15 +21,20 @@ final class ProcessFigures {
 
     /** Its memory in RAM now. */
     static long residentMegabytes(long pid) throws IOException {
-        return statusKilobytes(pid, "VmRSS:") / 1024;
+        return status(pid, "VmRSS:") / 1024;
     }
 
     /** The most that it has had in RAM. */
     static long mostResidentMegabytes(long pid) throws IOException {
-        return statusKilobytes(pid, "VmHWM:") / 1024;
+        return status(pid, "VmHWM:") / 1024;
     }
 
-    private static long statusKilobytes(long pid, String key) throws IOException {
+    /** How many it has now. */
+    static long threads(long pid) throws IOException {
+        return status(pid, "Threads:");
+    }
+
+    private static long status(long pid, String key) throws IOException {
         for (String line : Files.readAllLines(Path.of("/proc", Long.toString(pid), "status"))) {
             if (line.startsWith(key)) {
                 return Long.parseLong(line.replaceAll("[^0-9]", ""));

@@ -13,7 +13,10 @@ import org.haarbiter.lab.SqlServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The member data path as a user runs it, while the primaries of its members, of its near cache and of its stream are killed. */
+/**
+ * The member data path as a user runs it, while the primaries of its members, of its near cache and of its stream are killed.
+ * {@code ElasticsearchFaultsIT} has the same consumer while search clusters fail.
+ */
 @Tag("servers")
 class MemberIT {
     private static final long BEFORE_EACH_NANOS = 6_000_000_000L;
@@ -23,7 +26,8 @@ class MemberIT {
     void whatClientsAreToldIsTrueWhateverHappensToThePrimaries() throws Exception {
         Path work = Arena.newWorkDirectory("ha-arbiter-member-");
         System.out.println("evidence is kept in " + work + " if this fails");
-        try (MemberFleet fleet = new MemberFleet(work, ArenaPlan.Layout.ONE_MACHINE, MemberFleet.Copies.USUAL)) {
+        try (MemberFleet fleet =
+                new MemberFleet(work, ArenaPlan.Layout.ONE_MACHINE, MemberFleet.Copies.ONE_CLUSTER, part -> {})) {
             String ledger = work.resolve("ledger").toString();
             CompletableFuture<Ended> load = CompletableFuture.supplyAsync(() -> fleet.load(25, ledger));
             LockSupport.parkNanos(BEFORE_EACH_NANOS);
@@ -40,10 +44,7 @@ class MemberIT {
             System.out.println("MEMBER: " + verdict.said().strip());
             assertThat(verdict.code()).as(verdict.said()).isZero();
             assertThat(verdict.out())
-                    .contains(
-                            " 0 lost, ",
-                            " 0 with two members; ",
-                            "all settled; 0 stale in copies; group members was without a binding for ")
+                    .contains(" 0 lost, ", " 0 with two members; ", "all settled; 0 stale in copies; group members")
                     .doesNotStartWith("0 bindings acknowledged");
             assertThat(found(fleet, "/members?platform=p1")).contains("\"platform\":\"p1\"");
             assertThat(found(fleet, "/members?platform=")).contains("must be ?platform=PLATFORM");
@@ -100,14 +101,22 @@ class MemberIT {
     /** The judge must see what is wrong, or it says nothing. */
     private static void damaged(MemberFleet fleet, String ledger) throws Exception {
         SqlServer primary = fleet.primary();
-        for (int i = 0; i < 16; i++) {
+        int damaged = 0;
+        for (int i = 0; i < 8; i++) {
+            // The account's shard doesn't know of it, and the copies have that member at the same version without it.
             primary.asRoot(
-                    "DELETE FROM member_" + i + ".owner LIMIT 1",
-                    "UPDATE member_" + i + ".member SET version=version+1");
+                    "INSERT INTO member_%d.binding (member_id, platform, account, token) SELECT member_id, 'raw', 'a%d', 'raw' FROM member_%d.member LIMIT 1"
+                            .formatted(i, i, i));
+            // A shard may have no member.
+            damaged += Integer.parseInt(
+                    primary.askRoot("SELECT COUNT(*) FROM member_" + i + ".binding WHERE platform='raw'"));
         }
         Ended verdict = fleet.member("verify", "--wait", "0", "--ledger", ledger);
         assertThat(verdict.code()).as(verdict.said()).isEqualTo(1);
-        assertThat(verdict.out()).contains("16 accounts not settled").doesNotContain(" 0 stale in copies");
-        assertThat(fleet.member("audit", "--repair").out()).contains("16 accounts found, 0 left as they are");
+        assertThat(verdict.out())
+                .contains(" " + damaged + " accounts not settled")
+                .doesNotContain(" 0 stale in copies");
+        assertThat(fleet.member("audit", "--repair", "--wait", "0").out())
+                .contains(damaged + " accounts found, 0 left as they are");
     }
 }
