@@ -38,7 +38,7 @@ import picocli.CommandLine.Option;
 public final class MemberBench implements Callable<Integer> {
     private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final int STRIKE_SECONDS = 12;
-    private static final long BEFORE_NANOS = 6_000_000_000L;
+    private static final int BEFORE_SECONDS = 6;
     private static final int COST_SECONDS = 15;
     private static final int RATE = 100;
 
@@ -114,22 +114,24 @@ public final class MemberBench implements Callable<Integer> {
         double[] bare = new double[runs];
         for (int run = 0; run < runs; run++) {
             SqlServer primary = fleet.primary();
+            String ledger = work.resolve("ledger-of-run-" + run).toString();
             CompletableFuture<JsonNode> clients = CompletableFuture.supplyAsync(() -> {
                 try {
-                    return load(fleet, fleet.url(), RATE, 0, STRIKE_SECONDS, work.resolve("ledger"));
+                    return load(fleet, fleet.url(), RATE, 0, STRIKE_SECONDS, Path.of(ledger));
                 } catch (IOException e) {
                     throw new IllegalStateException("the service's clients", e);
                 }
             });
+            // Both kinds of clients are to see the same time.
+            MemberFleet.awaitLedger(ledger, 1, clients);
             try (WriteLoad direct = WriteLoad.start(
                     fleet.arena().byName(), WriteLoad.Behaviour.of(4, RATE).startingAt(1 + 1_000_000L * run))) {
-                LockSupport.parkNanos(BEFORE_NANOS);
+                MemberFleet.awaitLedger(ledger, BEFORE_SECONDS * RATE, clients);
                 primary.kill9();
                 service[run] = clients.join().path("longestGapMillis").asDouble();
                 bare[run] = direct.history().longestSilenceMillis();
             }
-            Ended verdict =
-                    fleet.member("verify", "--ledger", work.resolve("ledger").toString());
+            Ended verdict = fleet.member("verify", "--ledger", ledger);
             if (verdict.code() != 0) {
                 throw new IOException("member verify: " + verdict.said());
             }

@@ -6,9 +6,9 @@ import java.sql.SQLException;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.lab.DatabaseServer;
 import org.haarbiter.lab.ServerProcess;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -27,7 +27,7 @@ public final class MemberDemo implements Callable<Integer> {
 
     private static final int FLOOD = 20;
 
-    private static final long BEFORE_NANOS = 7_000_000_000L;
+    private static final int BEFORE_SECONDS = 6;
 
     /** What is struck. */
     enum Target {
@@ -93,12 +93,15 @@ public final class MemberDemo implements Callable<Integer> {
         return Demo.ended(code, work);
     }
 
-    /** Returns the name of what was struck. */
-    private String strike(MemberFleet fleet) throws IOException {
-        if (fault == Target.BROKER) {
-            ServerProcess master = fleet.brokers().master();
+    /**
+     * Returns the name of what was struck.
+     *
+     * @param broker null where something else is to be
+     */
+    private String strike(MemberFleet fleet, @Nullable ServerProcess broker) throws IOException {
+        if (broker != null) {
             Demo.say("kill -9 of the broker that takes messages");
-            master.kill9();
+            broker.kill9();
             return "the broker";
         }
         if (fault == Target.SITE) {
@@ -134,6 +137,8 @@ public final class MemberDemo implements Callable<Integer> {
         }
         fleet.arena().api().awaitCalm();
         Hactl.run(fleet.arena(), "status");
+        // Beside the load it would take as long to ask as the load lasts.
+        ServerProcess broker = fault == Target.BROKER ? fleet.brokers().master() : null;
         Demo.say("clients bind " + MemberFleet.RATE + " accounts a second and read twice as many members, for "
                 + SECONDS + " s, at " + fleet.url());
         CompletableFuture<Ended> load = CompletableFuture.supplyAsync(() -> fleet.load(SECONDS, ledger));
@@ -144,15 +149,15 @@ public final class MemberDemo implements Callable<Integer> {
                     + " times, at a cluster of its own, of which " + MemberFleet.MARKET_RATE + " are allowed");
             try (Searchers orders = new Searchers(fleet.url(), "orders", ORDERS_RATE);
                     Searchers marketing = new Searchers(fleet.url(), MemberFleet.MARKET, FLOOD)) {
-                LockSupport.parkNanos(BEFORE_NANOS);
-                struck = strike(fleet);
+                MemberFleet.awaitLedger(ledger, BEFORE_SECONDS * MemberFleet.RATE, load);
+                struck = strike(fleet, broker);
                 ended = load.join();
                 Demo.say(orders.sentence());
                 Demo.say(marketing.sentence());
             }
         } else {
-            LockSupport.parkNanos(BEFORE_NANOS);
-            struck = strike(fleet);
+            MemberFleet.awaitLedger(ledger, BEFORE_SECONDS * MemberFleet.RATE, load);
+            struck = strike(fleet, broker);
             ended = load.join();
         }
         Demo.say("the clients: " + ended.said().strip());

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -428,6 +429,24 @@ final class MemberFleet implements AutoCloseable {
         command.addAll(List.of("env", JAVA_OPTIONS, Arena.launcher("member"), "--config", file.toString()));
         command.addAll(List.of(arguments));
         return Ended.of(new ProcessBuilder(command));
+    }
+
+    /**
+     * Waits until a load that is under way has written so many lines into its new ledger. By the clock a strike could come before its first
+     * request: on a busy machine it needs ten seconds to start.
+     */
+    static void awaitLedger(String ledger, int lines, Future<?> load) throws IOException {
+        Path file = Path.of(ledger);
+        while (true) {
+            boolean ended = load.isDone();
+            if (Files.exists(file) && Files.readAllLines(file).size() >= lines) {
+                return;
+            }
+            if (ended) {
+                throw new IOException("the load has ended before its ledger had " + lines + " lines: " + ledger);
+            }
+            LockSupport.parkNanos(100_000_000);
+        }
     }
 
     /** Clients at the service, for so many seconds. Any thread. */

@@ -9,6 +9,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.SqlServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -19,7 +20,9 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("servers")
 class MemberIT {
-    private static final long BEFORE_EACH_NANOS = 6_000_000_000L;
+    /** Requests before each strike. */
+    private static final int BETWEEN = 5 * MemberFleet.RATE;
+
     private static final long PATIENCE_NANOS = 60_000_000_000L;
 
     @Test
@@ -29,13 +32,14 @@ class MemberIT {
         try (MemberFleet fleet =
                 new MemberFleet(work, ArenaPlan.Layout.ONE_MACHINE, MemberFleet.Copies.ONE_CLUSTER, part -> {})) {
             String ledger = work.resolve("ledger").toString();
-            CompletableFuture<Ended> load = CompletableFuture.supplyAsync(() -> fleet.load(25, ledger));
-            LockSupport.parkNanos(BEFORE_EACH_NANOS);
+            ServerProcess broker = fleet.brokers().master();
+            CompletableFuture<Ended> load = CompletableFuture.supplyAsync(() -> fleet.load(22, ledger));
+            MemberFleet.awaitLedger(ledger, BETWEEN, load);
             fleet.primary().kill9();
-            LockSupport.parkNanos(BEFORE_EACH_NANOS);
+            MemberFleet.awaitLedger(ledger, 2 * BETWEEN, load);
             fleet.cachePrimary("north").kill9();
-            LockSupport.parkNanos(BEFORE_EACH_NANOS);
-            fleet.brokers().master().kill9();
+            MemberFleet.awaitLedger(ledger, 3 * BETWEEN, load);
+            broker.kill9();
             Ended ended = load.get();
             System.out.println("MEMBER: " + ended.said().strip());
             assertThat(ended.code()).as(ended.said()).isZero();
