@@ -440,9 +440,12 @@ public final class MemberMain implements Runnable {
                         Objects.requireNonNull(ledger.toAbsolutePath().getParent()))) {
             throw wrong("--ledger " + ledger + " (must be a file in a directory that can be written)");
         }
-        // Wrong settings are to show before the load, not after it.
-        if (plant != null && settings().outlets().isEmpty() && plant == Damage.Kind.STALE) {
-            throw wrong("--plant stale (needs 'caches' or 'search' in the settings)");
+        if (plant != null) {
+            // Wrong settings are to show before the load, not after it.
+            MemberSettings given = settings();
+            if (plant == Damage.Kind.STALE && given.caches().isEmpty() && given.search() == null) {
+                throw wrong("--plant stale (needs 'caches' or 'search' in the settings)");
+            }
         }
         Load.Summary seen = new Load(url, caller, rate, reads, Duration.ofSeconds(seconds)).run(ledger);
         say(seen, seen.sentence());
