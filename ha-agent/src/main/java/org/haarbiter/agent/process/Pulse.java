@@ -27,7 +27,7 @@ public final class Pulse {
     private long processorMillis = -1;
 
     /** A question goes to this server now. */
-    public void asked(ServerProcess server, long nowNanos) {
+    public void asked(WatchedProcess server, long nowNanos) {
         instance = server.instance();
         askedNanos = nowNanos;
         processorMillis = server.processorMillis();
@@ -39,7 +39,7 @@ public final class Pulse {
      * @param hungMillis where it does nothing
      * @param busyMillis where it is at work
      */
-    public long limitMillis(ServerProcess server, int hungMillis, int busyMillis, long nowNanos) {
+    public long limitMillis(WatchedProcess server, int hungMillis, int busyMillis, long nowNanos) {
         if (server.stopped()) {
             return hungMillis;
         }

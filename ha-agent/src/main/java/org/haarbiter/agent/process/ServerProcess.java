@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * One process, held so that it can't be mistaken for another that gets its pid later. Threads: any, but
  * {@link #awaitEnd} is for one thread only.
  */
-public final class ServerProcess implements AutoCloseable {
+public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private static final int STAT_BYTES = 1024;
     private static final int USER_TIME = 14;
     private static final int SYSTEM_TIME = 15;
@@ -212,22 +212,22 @@ public final class ServerProcess implements AutoCloseable {
         return false;
     }
 
-    /** Its pid. */
+    @Override
     public int pid() {
         return pid;
     }
 
-    /** Names this process for ever, over restarts and boots: boot, pid and start time. */
+    @Override
     public String instance() {
         return instance;
     }
 
-    /** The evidence of its end as last seen, without a look; null while none was seen. */
+    @Override
     public @Nullable String end() {
         return end;
     }
 
-    /** Looks now. Returns the evidence of its end; null while it can run. */
+    @Override
     public synchronized @Nullable String look() {
         if (end != null || closed) {
             return end;
@@ -265,12 +265,12 @@ public final class ServerProcess implements AutoCloseable {
         return !now.read(ByteBuffer.wrap(text), text.length) || now.over() || !instance.equals(instance(pid, now));
     }
 
-    /** Whether it was told to stand still: then it does nothing until somebody lets it go on. */
+    @Override
     public synchronized boolean stopped() {
         return look() == null && stat.stopped();
     }
 
-    /** The processor time that all its threads have had, in ms; -1 where it can't be read. */
+    @Override
     public long processorMillis() {
         try {
             String line = Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);

@@ -53,7 +53,7 @@ public final class ElasticsearchEngine implements Engine {
     /** The process's instance is only a part of what looks name. */
     private void died(String instance, String evidence) {
         DeathListener told = listener;
-        Observation last = looks.last();
+        Observation last = looks.watched().last();
         if (told != null && last != null && last.instance().startsWith(instance)) {
             told.died(last.instance(), evidence);
         }
@@ -66,7 +66,7 @@ public final class ElasticsearchEngine implements Engine {
 
     @Override
     public Observation observe(Duration limit) {
-        return looks.look(deadline(limit));
+        return looks.watched().observe(deadline(limit));
     }
 
     @Override

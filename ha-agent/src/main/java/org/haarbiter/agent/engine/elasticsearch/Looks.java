@@ -6,13 +6,17 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.probe.Question;
+import org.haarbiter.agent.engine.probe.Unanswered;
+import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.DeathWatch;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.http.Rest;
 import org.haarbiter.http.RestProblem;
 import org.haarbiter.words.ClusterNode;
@@ -21,12 +25,10 @@ import org.haarbiter.words.Fitness;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** Looks at the node, and where it is the elected one at its cluster. One thread looks; what was seen is there for all. */
-final class Looks implements AutoCloseable {
+/** Asks a node how it is, and the elected node also about its cluster. One thread probes; any thread may ask what was seen. */
+final class Looks implements Question<Looks.Attached>, AutoCloseable {
     /** A request that hangs is asked again after so long. */
     private static final Duration REQUEST_LIMIT = Duration.ofSeconds(10);
-
-    private static final long LOGIN_RETRY_NANOS = 1_000_000_000;
 
     /** The stream's consumer has to give a sign of life at least this often. */
     static final long STREAM_PATIENCE_MILLIS = 5_000;
@@ -47,10 +49,9 @@ final class Looks implements AutoCloseable {
     private final DeathWatch watch;
     private final Upkeep upkeep;
     private final Checkpoints checkpoints = new Checkpoints();
+    private final Watched<Attached> watched;
 
-    private volatile @Nullable Attached attached;
     private volatile @Nullable Cluster cluster;
-    private volatile @Nullable Observation last;
 
     /** The answer to {@code _alias} of the newest look; null while another node is elected. */
     private volatile @Nullable JsonNode aliases;
@@ -61,42 +62,25 @@ final class Looks implements AutoCloseable {
     private volatile boolean acknowledging = true;
     private volatile boolean sealed;
 
-    /** Commands to open writes so far, so that a look can tell whether one began beside it. */
-    private final AtomicInteger openings = new AtomicInteger();
-
-    private volatile int openingsEnded;
-
-    /** A look found the cluster closed to writes, and no command to open it has begun since. */
-    private volatile boolean closedToWrites;
-
     // Only the observing thread uses these.
     private @Nullable CompletableFuture<Answers> outstanding;
-    private long sinceNanos;
+
     private long masterlessNanos;
-    private int openingsBefore;
 
     /** The node has been part of a cluster with an elected node since its process began. */
     private boolean joined;
-
-    private long nextLoginNanos = System.nanoTime();
-    private String refusal = "";
 
     Looks(ElasticsearchSettings settings, Rest rest, DeathWatch watch, Upkeep upkeep) {
         this.settings = settings;
         this.rest = rest;
         this.watch = watch;
         this.upkeep = upkeep;
+        // A Java process always gets processor time, also while it hangs: that earns it no longer limit.
+        this.watched = new Watched<>(settings.address(), this, settings.hungMillis(), settings.hungMillis());
     }
 
-    /** The process that answered last; null before the first answer. */
-    @Nullable
-    Attached attached() {
-        return attached;
-    }
-
-    @Nullable
-    Observation last() {
-        return last;
+    Watched<Attached> watched() {
+        return watched;
     }
 
     /** As it was last seen; null before the first look. */
@@ -107,28 +91,14 @@ final class Looks implements AutoCloseable {
 
     /** This node is the elected one, as far as was last seen. */
     boolean elected() {
-        Attached node = attached;
+        Attached node = watched.server();
         Cluster seen = cluster;
         return node != null && seen != null && seen.elected().equals(node.id());
-    }
-
-    /** A command that may open writes begins; {@link #openingEnded} comes after it. */
-    void opening() {
-        openings.incrementAndGet();
-        closedToWrites = false;
-    }
-
-    void openingEnded() {
-        openingsEnded = openings.get();
     }
 
     @Nullable
     JsonNode aliases() {
         return aliases;
-    }
-
-    boolean closedToWrites() {
-        return closedToWrites;
     }
 
     void follows(@Nullable Endpoint now, boolean acknowledges) {
@@ -141,35 +111,36 @@ final class Looks implements AutoCloseable {
         sealed = true;
     }
 
-    Observation look(long deadlineNanos) {
-        if (outstanding == null) {
-            if (!refusal.isEmpty() && System.nanoTime() - nextLoginNanos < 0) {
-                return state(ServerState.UNKNOWN, refusal);
-            }
-            sinceNanos = System.nanoTime();
-            openingsBefore = openings.get();
-            outstanding = begin();
-        }
-        Observation seen;
-        try {
-            Answers answers = await(outstanding, deadlineNanos);
-            outstanding = null;
-            refusal = "";
-            Observation problem = answers.local() == null ? null : adopt(answers.local());
-            seen = problem == null ? seen(answers) : problem;
-        } catch (RestProblem e) {
-            seen = unanswered(e);
-        }
-        last = seen;
-        return seen;
+    @Override
+    public WatchedProcess process(Attached node) {
+        return node.process();
     }
 
-    private static Answers await(CompletableFuture<Answers> answers, long deadlineNanos) throws RestProblem {
-        return Rest.await(answers, deadlineNanos, "a look at the cluster");
+    @Override
+    public void send() {
+        outstanding = begin();
+    }
+
+    @Override
+    public Observation read(long deadlineNanos) throws Unanswered {
+        CompletableFuture<Answers> asked = Objects.requireNonNull(outstanding);
+        Answers answers;
+        try {
+            answers = Rest.await(asked, deadlineNanos, "a look at the cluster");
+        } catch (RestProblem e) {
+            if (e.kind() == RestProblem.Kind.NO_ANSWER && asked.isCompletedExceptionally()) {
+                send();
+            }
+            throw unanswered(e);
+        }
+        if (answers.local() != null) {
+            adopt(answers.local());
+        }
+        return seen(answers);
     }
 
     private CompletableFuture<Answers> begin() {
-        Attached known = attached;
+        Attached known = watched.server();
         CompletableFuture<@Nullable JsonNode> local =
                 known == null || known.process().end() != null
                         ? get("/_nodes/_local?filter_path=nodes.*.name,nodes.*.version,nodes.*.jvm.pid")
@@ -219,7 +190,7 @@ final class Looks implements AutoCloseable {
     }
 
     /** Finds the process that has answered. */
-    private @Nullable Observation adopt(JsonNode local) {
+    private void adopt(JsonNode local) throws Unanswered {
         String id = idOf(local);
         JsonNode node = local.path("nodes").path(id);
         int pid = node.path("jvm").path("pid").asInt(0);
@@ -227,32 +198,29 @@ final class Looks implements AutoCloseable {
             ServerProcess process = ServerProcess.of(pid);
             if (!process.listensAt(settings.address().port(), "elasticsearch")) {
                 process.close();
-                return state(
+                throw Unanswered.refused(
                         ServerState.UNKNOWN,
                         "process " + pid + ", which the node names as its own, doesn't listen at " + settings.address()
                                 + " (must be the node's: does it have process ids of its own?)");
             }
-            attached = new Attached(
+            watched.attach(new Attached(
                     process,
                     id,
                     node.path("name").asText(id),
-                    node.path("version").asText(""));
-            last = null;
+                    node.path("version").asText("")));
             source = null;
             sealed = false;
             joined = false;
             masterlessNanos = 0;
-            closedToWrites = false;
             upkeep.compareNoMore();
             watch.watch(process);
-            return null;
         } catch (IOException e) {
-            return state(ServerState.UNKNOWN, "the process of the node isn't known: " + e.getMessage());
+            throw Unanswered.refused(ServerState.UNKNOWN, "the process of the node isn't known: " + e.getMessage());
         }
     }
 
     private Observation seen(Answers answers) {
-        Attached node = attached;
+        Attached node = Objects.requireNonNull(watched.server());
         Cluster now = answers.cluster();
         Cluster before = cluster;
         if (before != null && !before.incarnation().equals(now.incarnation())) {
@@ -261,9 +229,7 @@ final class Looks implements AutoCloseable {
         }
         cluster = now;
         aliases = answers.aliases();
-        if (node == null) {
-            return state(ServerState.UNKNOWN, "the node's process isn't known");
-        }
+
         long nanos = System.nanoTime();
         upkeep.saw(node, now);
         if (now.elected().isEmpty()) {
@@ -314,7 +280,7 @@ final class Looks implements AutoCloseable {
             detail = String.join("; ", troubles);
             state = detail.isEmpty() ? ServerState.RUNNING : ServerState.REFUSING;
         }
-        closedToWrites = !takesWrites && openings.get() == openingsBefore && openingsEnded == openingsBefore;
+        watched.told(takesWrites);
         long heard = checkpoints.heardMillis(nanos);
         if (!takesWrites && !now.readOnly() && (heard < 0 || heard > STREAM_PATIENCE_MILLIS)) {
             problems.add(
@@ -417,70 +383,41 @@ final class Looks implements AutoCloseable {
         return addresses;
     }
 
-    private Observation unanswered(RestProblem e) {
-        Attached known = attached;
+    private Unanswered unanswered(RestProblem e) {
         if (e.kind() == RestProblem.Kind.NO_ANSWER) {
-            if (known != null && known.process().look() != null) {
-                outstanding = null;
-                return state(ServerState.DEAD, ending(known));
-            }
-            long silent = (System.nanoTime() - sinceNanos) / 1_000_000;
-            if (silent >= REQUEST_LIMIT.toMillis()) {
-                outstanding = null;
-            }
-            if (known == null) {
-                return state(ServerState.UNKNOWN, "the node at " + settings.address() + " hasn't answered yet");
-            }
-            return silent >= settings.hungMillis()
-                    ? state(
-                            ServerState.HUNG,
-                            "it hasn't answered for " + silent + " ms (must be less than " + settings.hungMillis()
-                                    + "), and its process " + known.process().pid() + " exists")
-                    : state(lastState(), "it hasn't answered for " + silent + " ms");
+            return Unanswered.silent("the node at " + settings.address() + " hasn't answered yet");
         }
-        outstanding = null;
         if (e.kind() == RestProblem.Kind.LOST) {
-            if (known == null) {
-                return state(
+            boolean mayBeTls = settings.ca() == null && watched.server() == null;
+            return Unanswered.lost("can't connect to " + settings.address() + ": " + e.getMessage()
+                    + (mayBeTls ? " (where nodes speak HTTPS, ca-file is missing)" : ""));
+        }
+        return e.status() == 401 || e.status() == 403
+                ? Unanswered.loginRefused(
                         ServerState.UNKNOWN,
-                        "can't connect to " + settings.address() + ": " + e.getMessage()
-                                + (settings.ca() == null ? " (where nodes speak HTTPS, ca-file is missing)" : ""));
-            }
-            watch.recheck();
-            return known.process().look() == null
-                    ? state(lastState(), "can't connect to it: " + e.getMessage())
-                    : state(ServerState.DEAD, ending(known));
-        }
-        if (e.status() == 401 || e.status() == 403) {
-            nextLoginNanos = System.nanoTime() + LOGIN_RETRY_NANOS;
-            refusal = "the node doesn't let the agent in as " + settings.user() + " (" + e.getMessage()
-                    + "): check user, password and privileges (docs/elasticsearch.md)";
-            return state(ServerState.UNKNOWN, refusal);
-        }
-        return state(lastState(), "the node answers with an error: " + e.getMessage());
+                        "the node doesn't let the agent in as " + settings.user() + " (" + e.getMessage()
+                                + "): check user, password and privileges (docs/elasticsearch.md)")
+                : Unanswered.refused(null, "the node answers with an error: " + e.getMessage());
     }
 
-    private static String ending(Attached known) {
-        return "process " + known.process().pid() + " of node " + known.name() + " ended: "
-                + known.process().end();
+    @Override
+    public void drop() {
+        outstanding = null;
     }
 
-    private ServerState lastState() {
-        Observation before = last;
-        return before == null ? ServerState.UNKNOWN : before.state();
+    @Override
+    public void recheck() {
+        watch.recheck();
     }
 
-    /** A state with what was last known of the same instance. */
-    private Observation state(ServerState state, String detail) {
-        Observation before = last;
-        return before == null
-                ? Observation.unseen(state, detail, "")
-                : before.inState(state, detail, checkpoints.askedMillis(System.nanoTime()));
+    @Override
+    public long sourceHeardMillis(Observation last) {
+        return checkpoints.askedMillis(System.nanoTime());
     }
 
     @Override
     public void close() {
-        Attached known = attached;
+        Attached known = watched.server();
         if (known != null) {
             known.process().close();
         }

@@ -143,11 +143,7 @@ final class Orders {
     }
 
     void fence(long least, Patience patience) throws EngineException {
-        Looks.Attached node = looks.attached();
-        if (node == null) {
-            throw new EngineException(
-                    "can't fence the cluster: its node at " + settings.address() + " was never reached");
-        }
+        Looks.Attached node = looks.watched().reached("fencing");
         if (node.process().look() != null) {
             return;
         }
@@ -200,10 +196,7 @@ final class Orders {
             }
             deadline = Math.max(least, System.nanoTime() + patience.leftNanos());
         }
-        if (looks.closedToWrites()) {
-            throw new EngineException(
-                    "fencing: " + problem + "; it was last seen closed to clients, so it isn't killed");
-        }
+        looks.watched().openings().spareIfClosed(problem);
         watch.kill(node.process(), "the cluster couldn't be told in time to take no writes: " + problem);
     }
 
@@ -226,10 +219,10 @@ final class Orders {
         String aim = "refusing new writes";
         requireElected(aim);
         // Where it fails, writes are open again.
-        looks.opening();
+        looks.watched().openings().begin();
         try {
             setAliases(settings, rest, false, deadline);
-            Observation before = looks.last();
+            Observation before = looks.watched().last();
             return before == null ? null : before.takingNoWrites();
         } catch (RestProblem e) {
             try {
@@ -240,7 +233,7 @@ final class Orders {
             }
             throw new EngineException(aim + ": " + e.getMessage() + "; writes are open again", e);
         } finally {
-            looks.openingEnded();
+            looks.watched().openings().end();
         }
     }
 
@@ -290,7 +283,7 @@ final class Orders {
     void promote(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
         String aim = "opening writes";
         requireElected(aim);
-        looks.opening();
+        looks.watched().openings().begin();
         try {
             Cluster seen = looks.cluster();
             if (seen != null && seen.readOnly()) {
@@ -312,7 +305,7 @@ final class Orders {
         } catch (RestProblem e) {
             throw new EngineException(aim + ": " + e.getMessage(), e);
         } finally {
-            looks.openingEnded();
+            looks.watched().openings().end();
         }
         upkeep.compareNoMore();
         looks.follows(null, true);
@@ -333,7 +326,7 @@ final class Orders {
 
     private void awaitApplied(String upTo, long deadline) throws EngineException, RestProblem {
         Position wanted = PositionKind.STREAM_OFFSETS.parse(upTo);
-        Observation last = looks.last();
+        Observation last = looks.watched().last();
         if (last != null
                 && wanted.minus(PositionKind.STREAM_OFFSETS.parse(last.applied()))
                         .isEmpty()) {
@@ -388,7 +381,7 @@ final class Orders {
     }
 
     private void requireElected(String aim) throws EngineException {
-        Looks.Attached node = looks.attached();
+        Looks.Attached node = looks.watched().server();
         if (node == null || !looks.elected()) {
             throw new EngineException(aim + ": the cluster has elected another node than "
                     + (node == null ? "the one at " + settings.address() : node.name()) + ", whose agent does it");

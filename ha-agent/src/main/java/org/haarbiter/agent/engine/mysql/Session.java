@@ -83,7 +83,6 @@ final class Session implements AutoCloseable {
     private @Nullable String distrust;
 
     private volatile boolean outstanding = true;
-    private long sinceNanos = System.nanoTime();
 
     /** What stands in the statements under way and must stand in no message. The statements themselves aren't kept. */
     private List<String> secrets = List.of();
@@ -130,11 +129,6 @@ final class Session implements AutoCloseable {
     /** An answer is still to come. */
     boolean outstanding() {
         return outstanding;
-    }
-
-    /** Since when the outstanding answer has been waited for, by {@link System#nanoTime}. */
-    long sinceNanos() {
-        return sinceNanos;
     }
 
     /** Logs in. After NO_ANSWER it can be called again, and carries on. */
@@ -311,7 +305,7 @@ final class Session implements AutoCloseable {
         System.arraycopy(text, 0, packet, 1, text.length);
         outstanding = true;
         answered = 0;
-        sinceNanos = System.nanoTime();
+
         secrets = Secrets.in(sql);
         expected = Expected.HEAD;
         results = new ArrayList<>();

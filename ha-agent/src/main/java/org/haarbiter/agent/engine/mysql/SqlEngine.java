@@ -25,10 +25,14 @@ import org.haarbiter.agent.engine.Surplus;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.disk.OtherDisks;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.agent.engine.probe.Question;
+import org.haarbiter.agent.engine.probe.TurnedAway;
+import org.haarbiter.agent.engine.probe.Unanswered;
+import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.DeathWatch;
-import org.haarbiter.agent.process.Pulse;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Position;
@@ -60,7 +64,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     static final int LOCK_WAIT_TIMEOUT = 1205;
     private static final long KILL_QUERY_NANOS = 100_000_000;
-    private static final long REFUSED_LATELY_NANOS = 1_000_000_000;
+
     private static final long FENCE_LOGIN_NANOS = 100_000_000;
     private static final long ASK_AGAIN_NANOS = 5_000_000;
 
@@ -72,7 +76,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private static final long CHECK_LIMIT_NANOS = 5_000_000_000L;
     private static final long CHECK_NANOS = 60_000_000_000L;
     private static final long JUDGE_NANOS = 1_000_000_000;
-    private static final long LOGIN_RETRY_NANOS = 1_000_000_000;
+
     private static final long SCAN_NANOS = 50_000_000;
     private static final long HELD_UP_MILLIS = 1_500;
 
@@ -95,17 +99,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private final Line fenceFirst;
     private final Line fenceSecond;
     private final Thread keeper;
-    private volatile @Nullable ServerProcess process;
+    private final Asking asking = new Asking();
+    private final Watched<ServerProcess> watched;
     private volatile boolean closed;
     private volatile boolean answering;
-
-    /** A look at this process found it closed to writes, and no command to open it has begun since. */
-    private volatile boolean closedToWrites;
-
-    /** Commands to open writes so far, so that a look can tell whether one began beside it. */
-    private final AtomicInteger openings = new AtomicInteger();
-
-    private volatile int openingsEnded;
 
     final SwitchedOff switchedOff = new SwitchedOff();
 
@@ -116,9 +113,6 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     /** The newest look at replication, also for the commands; null until there is one of this process. */
     private volatile @Nullable Replication replication;
-
-    /** Set by the observing thread only. */
-    private volatile @Nullable Observation last;
 
     /** What the keeping thread has found wrong with the settings. */
     private volatile List<String> checked = List.of();
@@ -134,13 +128,6 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private volatile @Nullable Unlike unlikeSource;
 
     // Only the observing thread uses these.
-    private final Pulse pulse = new Pulse();
-    private @Nullable Session probe;
-    private boolean wasUp;
-    private long nextLoginNanos = System.nanoTime();
-    private String loginProblem = "";
-    private ServerState loginState = ServerState.UNKNOWN;
-    private long nextScanNanos = System.nanoTime();
     private String attachedInstance = "";
     private final SourceRefusal source = new SourceRefusal();
     private final WriteJam jam;
@@ -150,8 +137,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** Null for MySQL, which hasn't that fault. */
     private final @Nullable SenderJam senderJam;
 
-    private long refusedConnections = -1;
-    private long refusedNanos;
+    private final TurnedAway turnedAway = new TurnedAway("max_connections");
     private final ApplierError applierError = new ApplierError();
 
     SqlEngine(MysqlSettings settings) {
@@ -176,6 +162,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         this.tools = new Tools(settings.rebuild().toolsDirectory(), this instanceof MariadbEngine);
         this.keeper = new Thread(this::keepLines, "keep-sessions");
         this.watch = new DeathWatch(settings.address(), settings.watchMillis(), reset);
+        this.watched = new Watched<>(settings.address(), asking, settings.hungMillis(), settings.busyMillis());
         keeper.setDaemon(true);
         canary.start();
         keeper.start();
@@ -278,12 +265,11 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     private @Nullable Observation mayOpen(Command command) throws EngineException {
-        openings.incrementAndGet();
-        closedToWrites = false;
+        watched.openings().begin();
         try {
             return command.run();
         } finally {
-            openingsEnded = openings.get();
+            watched.openings().end();
         }
     }
 
@@ -458,7 +444,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         if (server.equals(settings.address())) {
             return Unreached.away(server + " is the replica's own address, too: each member needs its own");
         }
-        ServerProcess own = process;
+        ServerProcess own = watched.server();
         if (own == null || own.end() != null) {
             return null;
         }
@@ -478,7 +464,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         SourceTrial trial = new SourceTrial(settings, server, mariadb, deadline);
         Unreached why = trial.problem(names, certificate);
         Setup there = trial.setup();
-        Observation seen = last;
+        Observation seen = watched.last();
         if (there != null && seen != null && server.equals(seen.source())) {
             unlikeSource = new Unlike(server, here.differences(there, server.toString()));
         }
@@ -496,21 +482,14 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     @Override
     public final Observation observe(Duration limit) {
-        long now = System.nanoTime();
-        long deadline = now + limit.toNanos();
-        Observation seen;
-        try {
-            seen = look(deadline);
-        } catch (SqlProblem e) {
-            seen = unanswered(e);
-        }
+        Observation earlier = watched.last();
+        Observation seen = watched.observe(System.nanoTime() + limit.toNanos());
         boolean before = answering;
         answering = seen.state() == ServerState.RUNNING || seen.state() == ServerState.REFUSING;
         if (answering && !before) {
             LockSupport.unpark(keeper);
         }
-        noticeReset(last, seen);
-        last = seen;
+        noticeReset(earlier, seen);
         return withWarning(seen);
     }
 
@@ -544,115 +523,175 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    private Observation look(long deadline) throws SqlProblem {
-        ServerProcess known = process;
-        int openingsBefore = openings.get();
-        if (known != null && known.end() != null) {
-            dropProbe();
-        }
-        Session session = probe;
-        if (session == null) {
-            long now = System.nanoTime();
-            if (known != null && known.end() == null && now - nextLoginNanos < 0 && !loginProblem.isEmpty()) {
-                return state(loginState, loginProblem);
-            }
-            try {
-                session = Session.connect(settings.socket(), settings.user(), settings.password());
-            } catch (ConnectException | NoSuchFileException e) {
-                return absent(String.valueOf(e.getMessage()), e instanceof NoSuchFileException);
-            } catch (IOException e) {
-                return known != null && known.look() == null
-                        ? state(ServerState.HUNG, String.valueOf(e.getMessage()))
-                        : state(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
-            }
-            Observation refusal = adopt(session);
-            if (refusal != null) {
-                session.close();
-                return refusal;
-            }
-            probe = session;
-        }
-        if (!session.ready()) {
-            Observation refusal = login(session, deadline);
-            if (refusal != null) {
-                return refusal;
-            }
-        }
-        if (!session.outstanding()) {
-            ServerProcess asked = process;
-            if (asked != null) {
-                pulse.asked(asked, System.nanoTime());
-            }
-            session.send(probeSql());
-        }
-        Probe answer = readProbe(session.await(deadline).get(0));
-        closedToWrites = !answer.writable() && openings.get() == openingsBefore && openingsEnded == openingsBefore;
-        return running(answer, deadline);
-    }
+    /** The probe's own session. It asks {@link #probeSql}, which takes no lock. */
+    private final class Asking implements Question<ServerProcess> {
+        private @Nullable Session session;
+        private long nextScanNanos = System.nanoTime();
 
-    private @Nullable Observation adopt(Session session) {
-        ServerProcess known = process;
-        try {
-            int pid = session.peerPid();
-            if (known != null && known.pid() == pid && known.end() == null) {
-                return null;
+        @Override
+        public WatchedProcess process(ServerProcess server) {
+            return server;
+        }
+
+        @Override
+        public void connect(long deadlineNanos) throws Unanswered {
+            Session present = session;
+            if (present == null) {
+                present = open();
+                session = present;
+                adopt(present);
             }
-            ServerProcess found = ServerProcess.of(pid);
-            if (known != null && known.instance().equals(found.instance()) && known.end() != null) {
-                // Its socket takes connections until its memory is freed.
-                found.close();
-                return state(ServerState.DEAD, ending(known));
+            if (!present.ready()) {
+                login(present, deadlineNanos);
             }
-            become(found);
-            return null;
-        } catch (IOException e) {
-            return state(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+        }
+
+        private Session open() throws Unanswered {
+            try {
+                return Session.connect(settings.socket(), settings.user(), settings.password());
+            } catch (ConnectException | NoSuchFileException e) {
+                findStarting();
+                throw Unanswered.absent(
+                        watched.server() != null
+                                ? String.valueOf(e.getMessage())
+                                : e instanceof NoSuchFileException
+                                        ? "there is no socket " + settings.socket()
+                                                + ": start the server, or check the socket setting"
+                                        : e.getMessage() + ": start the server");
+            } catch (IOException e) {
+                throw Unanswered.unreachable(String.valueOf(e.getMessage()));
+            }
+        }
+
+        /** Finds a server that doesn't listen yet by its data directory, so that it can be fenced. */
+        private void findStarting() {
+            ServerProcess known = watched.server();
+            if ((known != null && known.look() == null) || System.nanoTime() - nextScanNanos < 0) {
+                return;
+            }
+            watch.recheck();
+            nextScanNanos = System.nanoTime() + SCAN_NANOS;
+            try {
+                int pid = ServerProcess.pidIn(settings.dataDirectory());
+                if (pid > 0) {
+                    ServerProcess found = ServerProcess.of(pid);
+                    if (known == null || !found.instance().equals(known.instance())) {
+                        become(found);
+                    } else {
+                        found.close();
+                    }
+                }
+            } catch (IOException e) {
+                LOG.debug("looking for a starting server", e);
+            }
+        }
+
+        private void adopt(Session fresh) throws Unanswered {
+            ServerProcess known = watched.server();
+            try {
+                int pid = fresh.peerPid();
+                if (known != null && known.pid() == pid && known.end() == null) {
+                    return;
+                }
+                ServerProcess found = ServerProcess.of(pid);
+                if (known != null && known.instance().equals(found.instance()) && known.end() != null) {
+                    found.close();
+                    throw Unanswered.lost("its socket takes connections until its memory is freed");
+                }
+                become(found);
+            } catch (IOException e) {
+                drop();
+                throw Unanswered.refused(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+            }
+        }
+
+        private void login(Session fresh, long deadlineNanos) throws Unanswered {
+            try {
+                fresh.login(deadlineNanos);
+                if (fresh.serverVersion().contains("MariaDB") != SqlEngine.this instanceof MariadbEngine) {
+                    throw SqlProblem.refused(
+                            0,
+                            settings.socket() + " leads to version " + fresh.serverVersion() + " (must be "
+                                    + traits().name() + "): check the engine setting");
+                }
+            } catch (SqlProblem e) {
+                if (e.kind() != SqlProblem.Kind.REFUSED) {
+                    throw unanswered(e);
+                }
+                throw tooManyConnections(e)
+                        ? Unanswered.loginRefused(ServerState.REFUSING, turnedAway(e))
+                        : Unanswered.loginRefused(
+                                ServerState.UNKNOWN,
+                                "the agent can't log in as " + settings.user() + " (" + e.getMessage()
+                                        + "): check user and password in " + settings.credentialsFile()
+                                        + "; the account needs: " + grant());
+            }
+        }
+
+        @Override
+        public void send() throws Unanswered {
+            try {
+                Objects.requireNonNull(session).send(probeSql());
+            } catch (SqlProblem e) {
+                throw unanswered(e);
+            }
+        }
+
+        @Override
+        public Observation read(long deadlineNanos) throws Unanswered {
+            Probe answer;
+            try {
+                answer = readProbe(
+                        Objects.requireNonNull(session).await(deadlineNanos).get(0));
+            } catch (SqlProblem e) {
+                throw unanswered(e);
+            }
+            watched.told(answer.writable());
+            return running(answer, deadlineNanos);
+        }
+
+        private Unanswered unanswered(SqlProblem e) {
+            return e.kind() == SqlProblem.Kind.NO_ANSWER
+                    ? Unanswered.silent(String.valueOf(e.getMessage()))
+                    : Unanswered.lost("the agent's session ended: " + e.getMessage());
+        }
+
+        @Override
+        public void drop() {
+            Session present = session;
+            session = null;
+            if (present != null) {
+                present.close();
+            }
+        }
+
+        @Override
+        public void recheck() {
+            watch.recheck();
+        }
+
+        @Override
+        public long sourceHeardMillis(Observation last) {
+            return last.source() == null ? -1 : clock.heardMillis(System.nanoTime());
+        }
+
+        @Override
+        public long heldUpMillis() {
+            return heldUp.get() > 0 ? HELD_UP_MILLIS : 0;
         }
     }
 
     private void become(ServerProcess found) {
-        process = found;
+        watched.attach(found);
         replication = null;
         acknowledgersSet();
-        last = null;
-        wasUp = false;
-        closedToWrites = false;
-        refusedConnections = -1;
+        turnedAway.forget();
         checked = List.of();
         setup = Setup.UNKNOWN;
         judged = new Findings();
         judgedStart = new Findings();
         unlikeSource = null;
         watch.watch(found);
-    }
-
-    private @Nullable Observation login(Session session, long deadline) throws SqlProblem {
-        try {
-            session.login(deadline);
-            boolean mariadb = session.serverVersion().contains("MariaDB");
-            if (mariadb != this instanceof MariadbEngine) {
-                throw SqlProblem.refused(
-                        0,
-                        settings.socket() + " leads to version " + session.serverVersion() + " (must be "
-                                + traits().name() + "): check the engine setting");
-            }
-            loginProblem = "";
-            return null;
-        } catch (SqlProblem e) {
-            if (e.kind() != SqlProblem.Kind.REFUSED) {
-                throw e;
-            }
-            dropProbe();
-            nextLoginNanos = System.nanoTime() + LOGIN_RETRY_NANOS;
-            boolean full = tooManyConnections(e);
-            loginState = full ? ServerState.REFUSING : ServerState.UNKNOWN;
-            loginProblem = full
-                    ? turnedAway(e)
-                    : "the agent can't log in as " + settings.user() + " (" + e.getMessage()
-                            + "): check user and password in " + settings.credentialsFile() + "; the account needs: "
-                            + grant();
-            return state(loginState, loginProblem);
-        }
     }
 
     private static boolean tooManyConnections(SqlProblem e) {
@@ -665,10 +704,9 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     private Observation running(Probe answer, long deadline) {
-        wasUp = true;
-        ServerProcess server = Objects.requireNonNull(process);
+        ServerProcess server = Objects.requireNonNull(watched.server());
         List<String> problems = new ArrayList<>();
-        String turnedAway = null;
+        String agentTurnedAway = null;
         boolean told = false;
         Replication now;
         try {
@@ -702,7 +740,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             now = replication;
             // A full server may have let the agent in on the one connection that it keeps for administrators.
             if (tooManyConnections(e)) {
-                turnedAway = turnedAway(e);
+                agentTurnedAway = turnedAway(e);
             } else {
                 problems.add(
                         e.kind() == SqlProblem.Kind.REFUSED
@@ -735,7 +773,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         ServerState state = ServerState.RUNNING;
         String detail = "";
         DiskCanary.Trouble trouble = canary.trouble() == null ? disks.trouble() : canary.trouble();
-        String full = turnedAway != null || now == null ? turnedAway : full(now);
+        String full = agentTurnedAway != null || now == null ? agentTurnedAway : full(now);
         if (trouble != null) {
             state = trouble.state();
             detail = trouble.detail();
@@ -800,120 +838,13 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     private @Nullable String full(Replication now) {
-        long nanos = System.nanoTime();
-        if (refusedConnections >= 0 && now.refusedConnections() > refusedConnections) {
-            refusedNanos = nanos;
-        }
-        boolean refusedLately = refusedConnections >= 0
-                && refusedNanos != 0
-                && nanos - refusedNanos < REFUSED_LATELY_NANOS
-                && now.connections() * 10 >= now.connectionsLimit() * 9;
-        refusedConnections = now.refusedConnections();
-        return now.connections() >= now.connectionsLimit() || refusedLately
-                ? "it turns clients away: " + now.connections() + " connections (max_connections is "
-                        + now.connectionsLimit() + ")"
-                : null;
+        turnedAway.saw(now.refusedConnections());
+        return turnedAway.sentence(now.connections(), now.connectionsLimit());
     }
 
     static void addIfAny(List<String> problems, @Nullable String sentence) {
         if (sentence != null) {
             problems.add(sentence);
-        }
-    }
-
-    /** The socket isn't there, or nobody listens. */
-    private Observation absent(String why, boolean noFile) {
-        ServerProcess known = process;
-        if (known != null && known.look() == null) {
-            return wasUp
-                    ? state(ServerState.REFUSING, "it has stopped listening (" + why + "): it is shutting down")
-                    : state(ServerState.STARTING, "process " + known.pid() + " doesn't listen yet");
-        }
-        watch.recheck();
-        if (System.nanoTime() - nextScanNanos >= 0) {
-            nextScanNanos = System.nanoTime() + SCAN_NANOS;
-            try {
-                int pid = ServerProcess.pidIn(settings.dataDirectory());
-                if (pid > 0) {
-                    ServerProcess found = ServerProcess.of(pid);
-                    if (known == null || !found.instance().equals(known.instance())) {
-                        become(found);
-                        return state(ServerState.STARTING, "process " + pid + " doesn't listen yet");
-                    }
-                    found.close();
-                }
-            } catch (IOException e) {
-                LOG.debug("looking for a starting server", e);
-            }
-        }
-        if (known != null) {
-            return state(ServerState.DEAD, ending(known));
-        }
-        return state(
-                ServerState.UNKNOWN,
-                noFile
-                        ? "never reached: there is no socket " + settings.socket()
-                                + ": start the server, or check the socket setting"
-                        : "never reached: " + why + ": start the server");
-    }
-
-    private static String ending(ServerProcess known) {
-        return "server process " + known.pid() + " ended: " + known.end();
-    }
-
-    private Observation unanswered(SqlProblem e) {
-        ServerProcess known = process;
-        if (known == null) {
-            dropProbe();
-            return state(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
-        }
-        if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
-            dropProbe();
-            watch.recheck();
-            String end = known.look();
-            if (end != null) {
-                return state(ServerState.DEAD, ending(known));
-            }
-            return state(lastState(), "the agent's session ended: " + e.getMessage());
-        }
-        if (known.look() != null) {
-            dropProbe();
-            return state(ServerState.DEAD, ending(known));
-        }
-        Session session = probe;
-        long silent = session == null ? 0 : (System.nanoTime() - session.sinceNanos()) / 1_000_000;
-        long limit = pulse.limitMillis(known, settings.hungMillis(), settings.busyMillis(), System.nanoTime())
-                + (heldUp.get() > 0 ? HELD_UP_MILLIS : 0);
-        if (silent >= limit) {
-            return state(
-                    ServerState.HUNG,
-                    "it hasn't answered for " + silent + " ms (must be less than " + limit + "), and its process "
-                            + known.pid() + " exists");
-        }
-        return state(lastState(), "it hasn't answered for " + silent + " ms");
-    }
-
-    private ServerState lastState() {
-        Observation before = last;
-        return before == null ? ServerState.UNKNOWN : before.state();
-    }
-
-    /** A state with what was last known of the same instance. */
-    private Observation state(ServerState state, String detail) {
-        ServerProcess known = process;
-        String instance = known == null ? "" : known.instance();
-        Observation before = last;
-        if (before == null || !before.instance().equals(instance)) {
-            return Observation.unseen(state, detail, instance);
-        }
-        return before.inState(state, detail, before.source() == null ? -1 : clock.heardMillis(System.nanoTime()));
-    }
-
-    private void dropProbe() {
-        Session present = probe;
-        probe = null;
-        if (present != null) {
-            present.close();
         }
     }
 
@@ -924,7 +855,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         long nextCheckNanos = System.nanoTime();
         Endpoint source = null;
         while (!closed) {
-            ServerProcess server = process;
+            ServerProcess server = watched.server();
             if (server != null && answering && server.end() == null) {
                 boolean fresh = !warm.equals(server.instance());
                 long patience = fresh ? 20 * KEEP_LIMIT_NANOS : KEEP_LIMIT_NANOS;
@@ -939,7 +870,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                         warm = server.instance();
                     }
                     judge(server);
-                    Observation seen = last;
+                    Observation seen = watched.last();
                     Endpoint now = seen == null ? null : seen.source();
                     boolean another = !Objects.equals(now, source);
                     source = now;
@@ -978,7 +909,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             }
             found.problem("the server doesn't tell of its settings: " + e.getMessage());
         }
-        if (process == server) {
+        if (watched.server() == server) {
             judged = found;
         }
     }
@@ -1037,7 +968,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                 problems.addAll(accounts.problems());
                 return problems;
             });
-            if (process == server) {
+            if (watched.server() == server) {
                 checked = found;
                 judgedStart = start;
                 // Each agent looks at its own time: what has just changed, replicas may not have been asked for yet.
@@ -1050,7 +981,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                 throw e;
             }
             LOG.debug("checking the server's settings", e);
-            if (process == server) {
+            if (watched.server() == server) {
                 checked = List.of(
                         SqlProblem.OF_ACCOUNTS.contains(e.code())
                                 ? "the agent's next login would be refused, so that it couldn't open the server after a"
@@ -1196,31 +1127,19 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** The process that commands are for. */
     @Override
     public final void kill() throws EngineException {
         kill(server(), "a drill");
     }
 
+    /** The process that commands are for. */
     final ServerProcess server() throws EngineException {
-        ServerProcess known = process;
-        if (known == null) {
-            throw new EngineException("the server at " + settings.socket() + " was never reached");
-        }
-        String end = known.look();
-        if (end != null) {
-            throw new EngineException("the server process " + known.pid() + " has ended: " + end);
-        }
-        return known;
+        return watched.living();
     }
 
     /** The process that a fence is for; null where it has ended. */
     final @Nullable ServerProcess fenceTarget() throws EngineException {
-        ServerProcess known = process;
-        if (known == null) {
-            throw new EngineException("can't fence the server at " + settings.socket()
-                    + ": it was never reached, so its process isn't known");
-        }
+        ServerProcess known = watched.reached("fencing");
         if (known.look() != null) {
             return null;
         }
@@ -1242,9 +1161,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * slow is no reason to kill it, and its fence is asked for again.
      */
     final void killUnlessClosed(ServerProcess target, String why) throws EngineException {
-        if (closedToWrites) {
-            throw new EngineException("fencing: " + why + "; it was last seen closed to writes, so it isn't killed");
-        }
+        watched.openings().spareIfClosed(why);
         kill(target, why);
     }
 
@@ -1343,10 +1260,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * look. Null where that was of another process, or found it not running.
      */
     final @Nullable Observation seen(ServerProcess server, List<Rows> results, int from) {
-        Observation before = last;
-        if (before == null
-                || before.state() != ServerState.RUNNING
-                || !before.instance().equals(server.instance())) {
+        Observation before = watched.lastRunning(server.instance());
+        if (before == null) {
             return null;
         }
         return withWarning(observation(
@@ -1364,8 +1279,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     /** The newest look has shown everything up to the position applied: a process that has it goes on having it. */
     final boolean hasApplied(String upTo) {
-        Observation seen = last;
-        ServerProcess server = process;
+        Observation seen = watched.last();
+        ServerProcess server = watched.server();
         PositionKind kind = traits().positionKind();
         return seen != null
                 && server != null
@@ -1426,7 +1341,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             line.close();
         }
         others.close();
-        dropProbe();
+        asking.drop();
         reset.close();
         try {
             keeper.join(2_000);

@@ -24,7 +24,7 @@ final class Link implements AutoCloseable {
     private final Wire wire;
     private final List<Object> answers = new ArrayList<>();
     private int outstanding;
-    private long sinceNanos;
+
     private boolean ready;
     private long id = -1;
 
@@ -79,11 +79,6 @@ final class Link implements AutoCloseable {
         return outstanding > 0;
     }
 
-    /** Since when the server owes the oldest answer that is outstanding. */
-    long sinceNanos() {
-        return sinceNanos;
-    }
-
     /**
      * Logs in; goes on where an earlier one was given up.
      *
@@ -121,9 +116,7 @@ final class Link implements AutoCloseable {
         } catch (JedisConnectionException e) {
             throw lost(e);
         }
-        if (outstanding == 0) {
-            sinceNanos = System.nanoTime();
-        }
+
         outstanding += commands.size();
     }
 

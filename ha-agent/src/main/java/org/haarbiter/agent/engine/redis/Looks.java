@@ -7,13 +7,16 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.disk.DiskCanary;
+import org.haarbiter.agent.engine.probe.Question;
+import org.haarbiter.agent.engine.probe.TurnedAway;
+import org.haarbiter.agent.engine.probe.Unanswered;
+import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.DeathWatch;
-import org.haarbiter.agent.process.Pulse;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.UnixSocket;
+import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
@@ -21,12 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import redis.clients.jedis.exceptions.JedisDataException;
 
-/** Looks at the server. One thread looks; what was seen is there for all. */
-final class Looks implements AutoCloseable {
+/** Asks a Redis server how it is, and reads the answer. One thread probes; any thread may ask what was seen. */
+final class Looks implements Question<Attached> {
     private static final Logger LOG = LoggerFactory.getLogger(Looks.class);
 
-    private static final long LOGIN_RETRY_NANOS = 1_000_000_000;
-    private static final long REFUSED_LATELY_NANOS = 1_000_000_000;
     private static final int LINK_DOWN_SECONDS = 5;
 
     static final List<String[]> LOOK = List.<String[]>of(ServerInfo.COMMAND, LiveSettings.COMMAND);
@@ -37,22 +38,14 @@ final class Looks implements AutoCloseable {
     private final Upkeep upkeep;
     private final Keeping keeping;
     private final SourceClock clock = new SourceClock();
+    private final TurnedAway turnedAway = new TurnedAway("maxclients");
+    private final Watched<Attached> watched;
 
     /** Of the attached process. */
     private volatile FailedChanges failures = new FailedChanges();
 
-    /** Commands to open writes so far, so that a look can tell whether one began beside it. */
-    private final AtomicInteger openings = new AtomicInteger();
-
-    private volatile int openingsEnded;
-
-    /** A look at this process found it closed to writes, and no command to open it has begun since. */
-    private volatile boolean closedToWrites;
-
     private volatile boolean replicaMayBePaused;
 
-    private volatile @Nullable Attached attached;
-    private volatile @Nullable Observation last;
     private volatile @Nullable LiveSettings lastSettings;
 
     /** What the server was last told by {@link RedisEngine#follow}: it always acknowledges, wanted or not. */
@@ -61,19 +54,8 @@ final class Looks implements AutoCloseable {
     /** How often a primary pings its replicas when it isn't drained. */
     private volatile int pingSeconds = 1;
 
-    // Only the observing thread uses these.
-    private final Pulse pulse = new Pulse();
+    /** Only the probing thread uses it. */
     private @Nullable Link probe;
-
-    /** Which process has answered on it; empty where none has yet. */
-    private String probed = "";
-
-    private boolean wasUp;
-    private long nextLoginNanos = System.nanoTime();
-    private String loginProblem = "";
-    private ServerState loginState = ServerState.UNKNOWN;
-    private long refusedClients = -1;
-    private long refusedNanos;
 
     Looks(RedisSettings settings, Links links, DeathWatch watch, Upkeep upkeep, Keeping keeping) {
         this.settings = settings;
@@ -81,21 +63,11 @@ final class Looks implements AutoCloseable {
         this.watch = watch;
         this.upkeep = upkeep;
         this.keeping = keeping;
+        this.watched = new Watched<>(settings.address(), this, settings.hungMillis(), settings.busyMillis());
     }
 
-    /** The process that answered last; null before the first answer. */
-    @Nullable
-    Attached attached() {
-        return attached;
-    }
-
-    @Nullable
-    Observation last() {
-        return last;
-    }
-
-    boolean closedToWrites() {
-        return closedToWrites;
+    Watched<Attached> watched() {
+        return watched;
     }
 
     /** The newest look found a replica on which some connection's command waits: that may be its source's, for the end of a pause. */
@@ -120,125 +92,83 @@ final class Looks implements AutoCloseable {
         return pingSeconds;
     }
 
-    /** A command that may open writes begins; {@link #openingEnded} comes after it. */
-    synchronized void opening() {
-        openings.incrementAndGet();
-        closedToWrites = false;
+    @Override
+    public WatchedProcess process(Attached server) {
+        return server.process();
     }
 
-    void openingEnded() {
-        openingsEnded = openings.get();
-    }
-
-    /** How many commands to open writes have begun. */
-    int openings() {
-        return openings.get();
-    }
-
-    /** A command has closed the server to writes, or found it so; it began after so many {@link #openings}. */
-    synchronized void closed(int openingsBefore) {
-        closedToWrites |= noneOpened(openingsBefore);
-    }
-
-    private synchronized void looked(boolean writable, int openingsBefore) {
-        closedToWrites = !writable && noneOpened(openingsBefore);
-    }
-
-    private boolean noneOpened(int openingsBefore) {
-        return openings.get() == openingsBefore && openingsEnded == openingsBefore;
-    }
-
-    Observation look(long deadlineNanos) {
-        Observation seen;
-        try {
-            seen = ask(deadlineNanos);
-        } catch (RedisProblem e) {
-            seen = unanswered(e);
-        }
-        last = seen;
-        return seen;
-    }
-
-    private Observation ask(long deadline) throws RedisProblem {
-        Attached known = attached;
-        int openingsBefore = openings.get();
-        if (known != null && known.process().end() != null && known.instance().equals(probed)) {
-            dropProbe();
-        }
+    @Override
+    public void connect(long deadlineNanos) throws Unanswered {
         Link link = probe;
         if (link == null) {
-            boolean wait = (known == null || known.process().end() == null) && System.nanoTime() - nextLoginNanos < 0;
-            if (wait && !loginProblem.isEmpty()) {
-                return state(loginState, loginProblem);
-            }
             try {
-                link = links.connect(deadline);
+                link = links.connect(deadlineNanos);
             } catch (ConnectException e) {
-                return absent(String.valueOf(e.getMessage()));
+                throw Unanswered.absent(
+                        watched.server() != null
+                                ? String.valueOf(e.getMessage())
+                                : "nobody listens at " + settings.address() + " (" + e.getMessage()
+                                        + "): start the server");
             } catch (IOException e) {
-                if (known == null) {
-                    return state(ServerState.UNKNOWN, "can't connect to " + settings.address() + ": " + e.getMessage());
-                }
-                // A listener that is just being closed resets who is connecting.
-                return known.process().look() == null
-                        ? state(ServerState.HUNG, "can't connect to it: " + e.getMessage())
-                        : state(ServerState.DEAD, ending(known.process()));
+                throw Unanswered.unreachable("can't connect to " + settings.address() + ": " + e.getMessage());
             }
             probe = link;
         }
         if (!link.ready()) {
-            Observation refusal = login(link, deadline);
-            if (refusal != null) {
-                return refusal;
-            }
+            login(link, deadlineNanos);
         }
-        if (!link.outstanding()) {
-            if (known != null) {
-                pulse.asked(known.process(), System.nanoTime());
+    }
+
+    private void login(Link link, long deadlineNanos) throws Unanswered {
+        try {
+            link.login(deadlineNanos);
+        } catch (RedisProblem e) {
+            if (e.kind() != RedisProblem.Kind.REFUSED) {
+                throw unanswered(e);
             }
-            link.send(LOOK);
+            throw e.tooManyClients()
+                    ? Unanswered.loginRefused(
+                            ServerState.REFUSING,
+                            "it turns new connections away, the agent's too (" + e.getMessage() + "): raise maxclients")
+                    : Unanswered.loginRefused(
+                            ServerState.UNKNOWN,
+                            "the agent can't log in as " + settings.user() + " (" + e.code()
+                                    + "): check user and password in " + settings.credentialsFile()
+                                    + ", or ACL SETUSER "
+                                    + settings.user() + " on >PASSWORD");
         }
-        List<Object> answers = link.await(deadline);
-        Link.check(answers.get(0));
+    }
+
+    @Override
+    public void send() throws Unanswered {
+        try {
+            Objects.requireNonNull(probe).send(LOOK);
+        } catch (RedisProblem e) {
+            throw unanswered(e);
+        }
+    }
+
+    @Override
+    public Observation read(long deadlineNanos) throws Unanswered {
+        List<Object> answers;
+        try {
+            answers = Objects.requireNonNull(probe).await(deadlineNanos);
+            Link.check(answers.get(0));
+        } catch (RedisProblem e) {
+            throw unanswered(e);
+        }
         ServerInfo info = ServerInfo.parse(Link.text(answers.get(0)));
-        Observation refusal = adopt(info);
-        if (refusal != null) {
-            dropProbe();
-            return refusal;
-        }
+        adopt(info);
         Observation seen = running(info, answers.get(1), true);
-        looked(seen.writable(), openingsBefore);
+        watched.told(seen.writable());
         return seen;
     }
 
-    private @Nullable Observation login(Link link, long deadline) throws RedisProblem {
-        try {
-            link.login(deadline);
-            loginProblem = "";
-            return null;
-        } catch (RedisProblem e) {
-            if (e.kind() != RedisProblem.Kind.REFUSED) {
-                throw e;
-            }
-            dropProbe();
-            nextLoginNanos = System.nanoTime() + LOGIN_RETRY_NANOS;
-            loginState = e.tooManyClients() ? ServerState.REFUSING : ServerState.UNKNOWN;
-            loginProblem = e.tooManyClients()
-                    ? "it turns new connections away, the agent's too (" + e.getMessage() + "): raise maxclients"
-                    : "the agent can't log in as " + settings.user() + " (" + e.code()
-                            + "): check user and password in " + settings.credentialsFile() + ", or ACL SETUSER "
-                            + settings.user() + " on >PASSWORD";
-            return state(loginState, loginProblem);
-        }
-    }
-
     /** Finds the process that has given this answer. */
-    private @Nullable Observation adopt(ServerInfo info) {
-        Attached known = attached;
-        if (known != null
-                && known.runId().equals(info.runId())
-                && known.process().end() == null) {
-            return null;
+    private void adopt(ServerInfo info) throws Unanswered {
+        Attached known = watched.server();
+        if (known != null && known.runId().equals(info.runId()) && watched.alive()) {
+            return;
         }
         Path socket = settings.socket();
         try {
@@ -251,8 +181,7 @@ final class Looks implements AutoCloseable {
             ServerProcess process = ServerProcess.of(pid);
             if (!process.listensAt(settings.address().port(), null)) {
                 process.close();
-                return state(
-                        ServerState.UNKNOWN,
+                throw stranger(
                         socket == null
                                 ? "process " + pid + ", which INFO names, doesn't listen at " + settings.address()
                                         + ": give the server's Unix socket in 'socket'"
@@ -260,28 +189,25 @@ final class Looks implements AutoCloseable {
                                         + settings.address().port()
                                         + ": 'address' must have its own port, not that of a mapping");
             }
-            if (known != null
-                    && known.instance().equals(process.instance())
-                    && known.process().end() != null) {
-                // Its sockets take connections until its memory is freed.
+            if (known != null && known.instance().equals(process.instance()) && !watched.alive()) {
                 process.close();
-                return state(ServerState.DEAD, ending(known.process()));
+                throw Unanswered.lost("its sockets take connections until its memory is freed");
             }
             become(new Attached(process, info.runId()));
-            probed = process.instance();
-            return null;
         } catch (IOException e) {
-            return state(ServerState.UNKNOWN, "its process isn't known: " + e.getMessage());
+            throw stranger("its process isn't known: " + e.getMessage());
         }
     }
 
+    private Unanswered stranger(String sentence) {
+        drop();
+        return Unanswered.refused(ServerState.UNKNOWN, sentence);
+    }
+
     private void become(Attached now) {
-        attached = now;
-        last = null;
+        watched.attach(now);
         lastSettings = null;
-        wasUp = false;
-        closedToWrites = false;
-        refusedClients = -1;
+        turnedAway.forget();
         failures = new FailedChanges();
         upkeep.forget();
         watch.watch(now.process());
@@ -289,7 +215,7 @@ final class Looks implements AutoCloseable {
 
     /** @param clocked the observing thread has seen it: only that one counts times */
     private Observation running(ServerInfo info, Object settingsAnswer, boolean clocked) {
-        Attached server = Objects.requireNonNull(attached);
+        Attached server = Objects.requireNonNull(watched.server());
         List<String> problems = new ArrayList<>();
         List<String> obstacles = new ArrayList<>();
         LiveSettings live;
@@ -306,7 +232,7 @@ final class Looks implements AutoCloseable {
         if (clocked) {
             clock.saw(info, System.nanoTime());
             failures.saw(info);
-            wasUp = true;
+            turnedAway.saw(info.refusedClients());
         }
         boolean drained = live != null && live.drained();
         if (info.primary() && live != null && !drained && live.pingSeconds() == LiveSettings.NO_PINGS) {
@@ -349,7 +275,7 @@ final class Looks implements AutoCloseable {
         }
         ServerState state = ServerState.RUNNING;
         String detail = "";
-        String refusing = refusing(info, live, clocked);
+        String refusing = refusing(info, live);
         DiskCanary.Trouble disk = upkeep.diskTrouble(info);
         if (info.loading()) {
             state = ServerState.STARTING;
@@ -415,23 +341,10 @@ final class Looks implements AutoCloseable {
     }
 
     /** Why it turns clients or writes away; null where it doesn't. */
-    private @Nullable String refusing(ServerInfo info, @Nullable LiveSettings live, boolean counts) {
-        long nanos = System.nanoTime();
-        if (counts) {
-            if (refusedClients >= 0 && info.refusedClients() > refusedClients) {
-                refusedNanos = nanos;
-            }
-            refusedClients = info.refusedClients();
-        }
-        boolean refusedLately = refusedNanos != 0
-                && nanos - refusedNanos < REFUSED_LATELY_NANOS
-                && info.clients() * 10 >= info.clientsLimit() * 9;
-        if (info.clients() >= info.clientsLimit() || refusedLately) {
-            return "it turns clients away: " + info.clients() + " connections (maxclients is " + info.clientsLimit()
-                    + ")";
-        }
-        if (!info.primary()) {
-            return null;
+    private @Nullable String refusing(ServerInfo info, @Nullable LiveSettings live) {
+        String full = turnedAway.sentence(info.clients(), info.clientsLimit());
+        if (full != null || !info.primary()) {
+            return full;
         }
         if (stopsUnsaved(info, live)) {
             return "it refuses writes (MISCONF): the last snapshot couldn't be written; its log says why (no room, or no"
@@ -448,10 +361,7 @@ final class Looks implements AutoCloseable {
      */
     @Nullable
     Observation seen(Attached server, List<Object> answers) {
-        Observation before = last;
-        if (before == null
-                || before.state() != ServerState.RUNNING
-                || !before.instance().equals(server.instance())
+        if (watched.lastRunning(server.instance()) == null
                 || answers.get(0) instanceof JedisDataException
                 || answers.get(1) instanceof JedisDataException) {
             return null;
@@ -459,126 +369,63 @@ final class Looks implements AutoCloseable {
         return running(ServerInfo.parse(Link.text(answers.get(0))), answers.get(1), false);
     }
 
-    // No answer.
-
-    private static String ending(ServerProcess known) {
-        return "server process " + known.pid() + " ended: " + known.end();
+    private Unanswered unanswered(RedisProblem e) {
+        String said = String.valueOf(e.getMessage());
+        return switch (e.kind()) {
+            case LOST -> Unanswered.lost("the agent's connection ended: " + said);
+            case NO_ANSWER -> {
+                findSilent();
+                yield Unanswered.silent(said);
+            }
+            case REFUSED ->
+                e.is("BUSY")
+                        ? Unanswered.refused(
+                                ServerState.REFUSING,
+                                "it is busy with a script and refuses everything else (" + said + ")")
+                        : Unanswered.refused(
+                                ServerState.UNKNOWN,
+                                said.contains("ERR syntax error")
+                                        ? "it is older than Redis 7.0 (must be 7.0 or newer): upgrade the server"
+                                        : Account.refused("INFO", "", said, settings.user()));
+        };
     }
 
-    private Observation unanswered(RedisProblem e) {
-        Attached known = attached;
-        if (e.kind() == RedisProblem.Kind.REFUSED) {
-            if (e.is("BUSY")) {
-                return state(
-                        ServerState.REFUSING,
-                        "it is busy with a script and refuses everything else (" + e.getMessage() + ")");
-            }
-            if (String.valueOf(e.getMessage()).contains("ERR syntax error")) {
-                return state(
-                        ServerState.UNKNOWN, "it is older than Redis 7.0 (must be 7.0 or newer): upgrade the server");
-            }
-            return state(
-                    ServerState.UNKNOWN, Account.refused("INFO", "", String.valueOf(e.getMessage()), settings.user()));
-        }
-        if (e.kind() == RedisProblem.Kind.NO_ANSWER
-                && (known == null || known.process().end() != null)) {
-            known = silent(known);
-        }
-        if (known == null) {
-            if (e.kind() == RedisProblem.Kind.LOST) {
-                dropProbe();
-            }
-            return state(ServerState.UNKNOWN, "never reached: " + e.getMessage());
-        }
-        if (e.kind() == RedisProblem.Kind.LOST) {
-            dropProbe();
-            watch.recheck();
-            return known.process().look() != null
-                    ? state(ServerState.DEAD, ending(known.process()))
-                    : state(lastState(), "the agent's connection ended: " + e.getMessage());
-        }
-        if (known.process().look() != null) {
-            // A successor that reads a large file answers slowly: its connection is kept, and its answer comes later.
-            return state(ServerState.DEAD, ending(known.process()));
-        }
-        Link link = probe;
-        long silent = link == null ? 0 : (System.nanoTime() - link.sinceNanos()) / 1_000_000;
-        long limit =
-                pulse.limitMillis(known.process(), settings.hungMillis(), settings.busyMillis(), System.nanoTime());
-        return silent >= limit
-                ? state(
-                        ServerState.HUNG,
-                        "it hasn't answered for " + silent + " ms (must be less than " + limit + "), and its process "
-                                + known.process().pid() + " exists")
-                : state(lastState(), "it hasn't answered for " + silent + " ms");
-    }
-
-    /** A process that takes connections and has never answered one can be fenced all the same, where its socket tells who it is. */
-    private @Nullable Attached silent(@Nullable Attached before) {
+    /** Finds a process that takes connections and has never answered by its Unix socket, so that it can be fenced. */
+    private void findSilent() {
         Path socket = settings.socket();
-        if (socket == null) {
-            return before;
+        if (socket == null || watched.alive()) {
+            return;
         }
+        Attached before = watched.server();
         try (UnixSocket peer = UnixSocket.connect(socket)) {
             ServerProcess process = ServerProcess.of(peer.peerPid());
             boolean same = before != null && before.instance().equals(process.instance());
             if (same || !process.listensAt(settings.address().port(), null)) {
                 process.close();
-                return before;
+            } else {
+                become(new Attached(process, ""));
             }
-            Attached now = new Attached(process, "");
-            become(now);
-            return now;
         } catch (IOException e) {
             LOG.debug("looking for a server that doesn't answer: {}", e.toString());
-            return before;
         }
     }
 
-    /** Nobody listens. */
-    private Observation absent(String why) {
-        Attached known = attached;
-        if (known == null) {
-            return state(
-                    ServerState.UNKNOWN,
-                    "never reached: nobody listens at " + settings.address() + " (" + why + "): start the server");
-        }
-        watch.recheck();
-        if (known.process().look() != null) {
-            return state(ServerState.DEAD, ending(known.process()));
-        }
-        return wasUp
-                ? state(ServerState.REFUSING, "it has stopped listening (" + why + "): it is shutting down")
-                : state(ServerState.STARTING, "process " + known.process().pid() + " doesn't listen yet");
-    }
-
-    private ServerState lastState() {
-        Observation before = last;
-        return before == null ? ServerState.UNKNOWN : before.state();
-    }
-
-    /** A state with what was last known of the same instance. */
-    private Observation state(ServerState state, String detail) {
-        Attached known = attached;
-        String instance = known == null ? "" : known.instance();
-        Observation before = last;
-        if (before == null || !before.instance().equals(instance)) {
-            return Observation.unseen(state, detail, instance);
-        }
-        return before.inState(state, detail, before.source() == null ? -1 : clock.heardMillis(System.nanoTime()));
-    }
-
-    private void dropProbe() {
+    @Override
+    public void drop() {
         Link present = probe;
         probe = null;
-        probed = "";
         if (present != null) {
             present.close();
         }
     }
 
     @Override
-    public void close() {
-        dropProbe();
+    public void recheck() {
+        watch.recheck();
+    }
+
+    @Override
+    public long sourceHeardMillis(Observation last) {
+        return last.source() == null ? -1 : clock.heardMillis(System.nanoTime());
     }
 }

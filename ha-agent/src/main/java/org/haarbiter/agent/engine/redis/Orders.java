@@ -9,6 +9,8 @@ import org.haarbiter.agent.engine.Following;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Patience;
 import org.haarbiter.agent.engine.Promotion;
+import org.haarbiter.agent.engine.probe.Openings;
+import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.DeathWatch;
 import org.haarbiter.words.Endpoint;
@@ -50,6 +52,8 @@ final class Orders {
     private final RedisSettings settings;
     private final Links links;
     private final Looks looks;
+    private final Watched<Attached> watched;
+    private final Openings openings;
     private final DeathWatch watch;
     private final ConnectionReset reset;
     private final Line command;
@@ -71,6 +75,8 @@ final class Orders {
         this.settings = settings;
         this.links = links;
         this.looks = looks;
+        this.watched = looks.watched();
+        this.openings = watched.openings();
         this.watch = watch;
         this.reset = reset;
         this.command = command;
@@ -80,20 +86,8 @@ final class Orders {
     /** What a command found of the server. */
     private record Found(Attached server, ServerInfo info, LiveSettings live, List<Object> answers) {}
 
-    private Attached server() throws EngineException {
-        Attached known = looks.attached();
-        if (known == null) {
-            throw new EngineException("the server at " + settings.address() + " was never reached");
-        }
-        String end = known.process().look();
-        if (end != null) {
-            throw new EngineException("the server process " + known.process().pid() + " has ended: " + end);
-        }
-        return known;
-    }
-
     private Found find(String aim, long deadline) throws EngineException {
-        Attached server = server();
+        Attached server = watched.living();
         try {
             List<Object> answers = command.with(server, deadline, link -> link.run(deadline, Looks.LOOK));
             return new Found(
@@ -114,20 +108,11 @@ final class Orders {
     // Fencing.
 
     void kill() throws EngineException {
-        watch.kill(known("kill").process(), "a drill");
-    }
-
-    private Attached known(String aim) throws EngineException {
-        Attached target = looks.attached();
-        if (target == null) {
-            throw new EngineException("can't " + aim + " the server at " + settings.address()
-                    + ": it was never reached, so its process isn't known");
-        }
-        return target;
+        watch.kill(watched.reached("killing").process(), "a drill");
     }
 
     void fence(Patience patience) throws EngineException {
-        Attached target = known("fence");
+        Attached target = watched.reached("fencing");
         if (target.process().look() != null) {
             return;
         }
@@ -154,14 +139,14 @@ final class Orders {
 
     private void closeOrKill(Attached target, Patience patience) throws EngineException {
         String why;
-        int openings = looks.openings();
+        int opened = openings.count();
         do {
             try {
                 // Mostly it is open. Where this process has only just started, its own login mustn't pass for a server
                 // that doesn't obey.
                 fencing.prepare(target, System.nanoTime() + FENCE_LOGIN_NANOS);
                 boolean was = stopWritesPatiently(target);
-                looks.closed(openings);
+                openings.closedByCommand(opened);
                 if (was) {
                     cutClients(fencing, target);
                 }
@@ -177,9 +162,7 @@ final class Orders {
                 }
             }
         } while (patience.leftNanos() > 0);
-        if (looks.closedToWrites()) {
-            throw new EngineException("fencing: " + why + "; it was last seen closed to writes, so it isn't killed");
-        }
+        openings.spareIfClosed(why);
         watch.kill(target.process(), why);
     }
 
@@ -188,7 +171,7 @@ final class Orders {
         try {
             return stopWrites(target, System.nanoTime() + ASK_NANOS);
         } catch (RedisProblem e) {
-            if (e.kind() != RedisProblem.Kind.NO_ANSWER || !looks.closedToWrites()) {
+            if (e.kind() != RedisProblem.Kind.NO_ANSWER || !openings.closed()) {
                 throw e;
             }
             return stopWrites(target, System.nanoTime() + CLOSED_NANOS);
@@ -279,7 +262,7 @@ final class Orders {
 
     @Nullable
     Observation seal(long deadline) throws EngineException {
-        Attached server = server();
+        Attached server = watched.living();
         return aheadOfAgents(server, () -> seal(server, deadline));
     }
 
@@ -311,10 +294,10 @@ final class Orders {
         commands.add(new String[] {"INFO", "replication"});
         commands.add(STOP_FOLLOWING);
         commands.addAll(Looks.LOOK);
-        int openings = looks.openings();
+        int opened = openings.count();
         List<Object> said = command.with(server, deadline, link -> link.run(deadline, commands));
         if (ServerInfo.parse(Link.text(said.get(2))).closed()) {
-            looks.closed(openings);
+            openings.closedByCommand(opened);
         }
         if (ServerInfo.parse(Link.text(said.get(0))).primary()) {
             cutClients(command, server);
@@ -382,7 +365,7 @@ final class Orders {
     // Opening.
 
     void promote(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
-        Object unused = aheadOfAgents(server(), () -> {
+        Object unused = aheadOfAgents(watched.living(), () -> {
             open(promotion, permitted, deadline);
             return null;
         });
@@ -471,7 +454,7 @@ final class Orders {
     }
 
     void settle(long deadline) throws EngineException {
-        run("ending a pause of clients", server(), deadline, UNPAUSE);
+        run("ending a pause of clients", watched.living(), deadline, UNPAUSE);
     }
 
     private void run(String aim, Attached server, long deadline, String[]... commands) throws EngineException {
@@ -512,12 +495,12 @@ final class Orders {
             // Only now that it is a replica: the other way round it would take writes in between.
             commands.add(settings(0, now.live().lagLimitSeconds(), looks.pingSeconds()));
         }
-        int openings = looks.openings();
+        int opened = openings.count();
         if (!commands.isEmpty()) {
             run(aim, now.server(), deadline, commands.toArray(String[][]::new));
         }
         // A replica, and read-only: one or the other may have taken a command of these.
-        looks.closed(openings);
+        openings.closedByCommand(opened);
         looks.acknowledges(following.acknowledges());
         if (goesOver) {
             // Also where it was a replica already: a client of the primary that was just demoted may have come back

@@ -72,7 +72,7 @@ public final class RedisEngine implements Engine {
     }
 
     private @Nullable Attached attached() {
-        return looks.attached();
+        return looks.watched().server();
     }
 
     @Override
@@ -91,7 +91,7 @@ public final class RedisEngine implements Engine {
 
     @Override
     public Observation observe(Duration limit) {
-        Observation seen = looks.look(deadline(limit));
+        Observation seen = looks.watched().observe(deadline(limit));
         upkeep.answers(seen.state() == ServerState.RUNNING || seen.state() == ServerState.REFUSING);
         return judged(seen);
     }
@@ -133,11 +133,11 @@ public final class RedisEngine implements Engine {
     public @Nullable Observation drain(Duration limit) throws EngineException {
         requireWhole("refusing new writes");
         // Where it fails, writes are open again.
-        looks.opening();
+        looks.watched().openings().begin();
         try {
             return orders.drain(deadline(limit));
         } finally {
-            looks.openingEnded();
+            looks.watched().openings().end();
         }
     }
 
@@ -150,11 +150,11 @@ public final class RedisEngine implements Engine {
     @Override
     public void promote(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException {
         requireWhole("opening writes");
-        looks.opening();
+        looks.watched().openings().begin();
         try {
             orders.promote(promotion, permitted, deadline(limit));
         } finally {
-            looks.openingEnded();
+            looks.watched().openings().end();
         }
     }
 
@@ -179,7 +179,8 @@ public final class RedisEngine implements Engine {
             throws EngineException {
         String aim = "saving what only this server holds";
         requireWhole(aim);
-        return new RdbSurplus(settings, slow).keep(served(aim), primaryPosition, directory, deadline(limit));
+        return new RdbSurplus(settings, slow)
+                .keep(looks.watched().reached(aim), primaryPosition, directory, deadline(limit));
     }
 
     @Override
@@ -192,7 +193,7 @@ public final class RedisEngine implements Engine {
             throw new EngineException(aim + ": a rebuild of this server is under way already");
         }
         try {
-            new Replacement(settings, slow, marker).run(served(aim), donor, progress, deadline(limit));
+            new Replacement(settings, slow, marker).run(looks.watched().reached(aim), donor, progress, deadline(limit));
             looks.copied();
         } finally {
             replacing.set(false);
@@ -204,18 +205,10 @@ public final class RedisEngine implements Engine {
         if (server.equals(settings.address())) {
             return Unreached.away(server + " is the replica's own address, too: each member needs its own");
         }
-        Attached own = looks.attached();
+        Attached own = looks.watched().server();
         return own == null || own.process().end() != null
                 ? null
                 : new SourceTrial(settings, links, server, deadline(limit)).problem(own.runId());
-    }
-
-    private Attached served(String aim) throws EngineException {
-        Attached server = looks.attached();
-        if (server == null) {
-            throw new EngineException(aim + ": the server at " + settings.address() + " was never reached");
-        }
-        return server;
     }
 
     @Override
@@ -225,7 +218,7 @@ public final class RedisEngine implements Engine {
         for (Line line : List.of(command, slow, fencing)) {
             line.close();
         }
-        looks.close();
+        looks.drop();
         reset.close();
     }
 }
