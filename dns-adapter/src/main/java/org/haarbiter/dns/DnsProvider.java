@@ -7,20 +7,20 @@ import java.util.List;
 /** Servers that hold a zone. Thread-safe; every call keeps to its limit and reports failures as values with a sentence. */
 public interface DnsProvider extends AutoCloseable {
 
-    /** For people, e.g. {@code rfc2136 db.example. at 127.0.0.1:53}. */
+    /** The provider's name for people, e.g. {@code rfc2136 db.example. at 127.0.0.1:53}. */
     String name();
 
     /**
-     * Replaces the records of a group's names if, and only if, the epoch that the zone holds for the group is not newer.
-     * The message is atomic: all names and the epoch change, or nothing does. Asked for twice it changes nothing more.
+     * Replaces the records of a group's names if, and only if, the zone's epoch for the group is not newer. The message is atomic: all
+     * names and the epoch change, or nothing does. A repeated call changes nothing more.
      */
     PublishOutcome publish(WantedNames wanted, Duration limit);
 
     /**
-     * The same for several groups, each by its own epoch: what stands in the way of one doesn't hold up the others. Providers that
-     * can send them together; here they go one after the other.
+     * Publishes several groups, each by its own epoch: a problem of one group doesn't hold up the others. A provider may send them
+     * together; this default sends them one after the other.
      *
-     * @param limit for all of them together
+     * @param limit the time limit for all groups together
      * @return one outcome a group, in their order
      */
     default List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
@@ -36,9 +36,9 @@ public interface DnsProvider extends AutoCloseable {
     List<ServerReading> readBack(WantedNames wanted, Duration limit);
 
     /**
-     * The same for several groups.
+     * Reads back the names of several groups.
      *
-     * @param limit for all of them together
+     * @param limit the time limit for all groups together
      * @return the servers' answers about each group, in the order of the groups
      */
     default List<List<ServerReading>> readBack(List<WantedNames> wanted, Duration limit) {
@@ -51,8 +51,8 @@ public interface DnsProvider extends AutoCloseable {
     }
 
     /**
-     * What will stand in the way of the names later though all is served now, as sentences with what to do; empty where all is
-     * well. Changes nothing.
+     * Problems that will hinder publishing later, even if all names are served now. Each is a sentence with its remedy; empty if all
+     * is well. Changes nothing.
      */
     default List<String> warnings(WantedNames wanted, Duration limit) {
         return List.of();

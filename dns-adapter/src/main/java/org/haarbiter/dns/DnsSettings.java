@@ -1,15 +1,15 @@
 package org.haarbiter.dns;
 
-/** What one provider is told; checked as it was made. */
+/** The settings of one provider; they were checked when they were made. */
 public interface DnsSettings {
 
     /** The zone's name. */
     String zone();
 
     /**
-     * A provider with these settings. Whoever opens it closes it.
+     * Opens a provider with these settings. The caller closes it.
      *
-     * @throws org.haarbiter.settings.SettingsException where a file that they name can't be used
+     * @throws org.haarbiter.settings.SettingsException if a file that the settings name can't be used
      */
     DnsProvider open();
 }

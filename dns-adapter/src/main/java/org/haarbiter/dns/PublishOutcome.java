@@ -8,15 +8,15 @@ package org.haarbiter.dns;
  */
 public record PublishOutcome(Result result, String detail) {
 
-    /** What came of it. */
+    /** The result of the update. */
     public enum Result {
-        /** The server took it. Whether every server shows it, only the read-back tells. */
+        /** The server accepted the update. Only the read-back tells whether every server shows it. */
         PUBLISHED,
-        /** The zone holds a newer epoch: whoever asked has been replaced. Nothing changed. */
+        /** The zone holds a newer epoch: the caller has been replaced. Nothing changed. */
         NEWER_EPOCH,
-        /** The server refused (key, policy, zone, clock): retrying without a person's help won't do. */
+        /** The server refused (key, policy, zone, clock): a retry won't succeed without an operator's help. */
         REFUSED,
-        /** No verified answer in time: it may yet be applied; ask again. */
+        /** No verified answer came in time. The update may yet be applied; ask again. */
         UNKNOWN
     }
 }

@@ -4,12 +4,12 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * What one authoritative server says.
+ * The answers of one authoritative server, compared with the wanted names.
  *
- * @param server its address and port
+ * @param server the server's address and port
  * @param state the comparison with what is wanted
- * @param detail a sentence: what differs, or why it couldn't be asked; empty when it matches
- * @param differences name by name, where it differs
+ * @param detail a sentence: what differs, or why the server couldn't be asked; empty if it matches
+ * @param differences the differences, name by name
  */
 public record ServerReading(String server, State state, String detail, List<Difference> differences) {
     /** Copies the list. */
@@ -17,37 +17,37 @@ public record ServerReading(String server, State state, String detail, List<Diff
         differences = List.copyOf(differences);
     }
 
-    /** Of a server that doesn't differ, or couldn't be asked. */
+    /** Creates the reading of a server that doesn't differ, or couldn't be asked. */
     public ServerReading(String server, State state, String detail) {
         this(server, state, detail, List.of());
     }
 
-    /** Of a server that shows what is wanted, but for these. */
+    /** The reading of a server that shows the wanted names, except for these differences. */
     public static ServerReading of(String server, List<Difference> differences) {
         return new ServerReading(
                 server, differences.isEmpty() ? State.MATCHES : State.DIFFERS, words(differences), differences);
     }
 
-    /** All in one sentence; empty where there are none. */
+    /** All differences in one sentence; empty if there are none. */
     public static String words(List<Difference> differences) {
         return differences.stream().map(Difference::sentence).collect(Collectors.joining("; "));
     }
 
     /**
-     * What a server serves beside what it should.
+     * A difference between the served and the wanted records.
      *
-     * @param name the name, and the type of its records where it is about one
-     * @param wanted for people; {@code none} where there must be nothing
-     * @param served likewise
-     * @param advice what to do that an update doesn't; mostly empty
+     * @param name the name, and the record type if the difference concerns one type
+     * @param wanted the wanted value, for people; {@code none} if there must be nothing
+     * @param served the served value, in the same form
+     * @param advice the remedy, if an update isn't enough; mostly empty
      */
     public record Difference(String name, String wanted, String served, String advice) {
-        /** One that the next update mends. */
+        /** Creates a difference that the next update repairs. */
         public Difference(String name, String wanted, String served) {
             this(name, wanted, served, "");
         }
 
-        /** For people. */
+        /** The difference as a sentence for people. */
         public String sentence() {
             return name + ": " + served + " (must be " + wanted + ")" + (advice.isEmpty() ? "" : ". " + advice);
         }
@@ -57,9 +57,9 @@ public record ServerReading(String server, State state, String detail, List<Diff
     public enum State {
         /** Epoch and all names are as wanted. */
         MATCHES,
-        /** It answered with something else. */
+        /** The server answered with something else. */
         DIFFERS,
-        /** It didn't answer, or not usably. */
+        /** The server gave no answer, or no usable one. */
         UNREACHABLE
     }
 }

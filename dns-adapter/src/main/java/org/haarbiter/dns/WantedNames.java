@@ -3,10 +3,10 @@ package org.haarbiter.dns;
 import java.util.List;
 
 /**
- * What the zone shall say of one group.
+ * The wanted names of one group in the zone.
  *
  * @param group the group
- * @param epoch the epoch at which this is wanted
+ * @param epoch the epoch at which these names are wanted
  * @param epochName relative name of the TXT record that holds the epoch, e.g. {@code _ha-epoch.orders}
  * @param names the address names; a name with no addresses must not exist
  */

@@ -4,7 +4,7 @@ import org.haarbiter.admin.Act;
 import org.haarbiter.admin.CommandResult;
 import picocli.CommandLine.Option;
 
-/** A manual act: it needs a reason, and goes into the switch log with who gave it. */
+/** A manual act. It needs a reason, and is written to the switch log with the operator's name. */
 abstract class ActCommand extends ArbiterCommand {
 
     @Option(
@@ -28,7 +28,7 @@ abstract class ActCommand extends ArbiterCommand {
         return reason.strip();
     }
 
-    /** Sends it; a refusal ends the command. */
+    /** Sends the act; a refusal ends the command. */
     final CommandResult send(AdminClient client, Act act) throws CliException {
         checkReason();
         Judged judged = judge(client, act);
@@ -48,7 +48,7 @@ abstract class ActCommand extends ArbiterCommand {
     /**
      * Waits before the masters are asked again.
      *
-     * @param ifInterrupted what goes on although nobody waits for it any more
+     * @param ifInterrupted the message after an interrupt: it names the work that goes on although nobody waits for it
      */
     static void pause(long millis, String ifInterrupted) throws CliException {
         try {

@@ -32,8 +32,8 @@ import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the masters, one after the other, and goes on to the leader where one names it; with a token only to addresses that the
- * settings name, since whoever gets it can use it. For one thread.
+ * The client of the admin API. It asks the masters in turn, and goes on to the leader if a master names it. A token is sent only
+ * to addresses in the settings, since any receiver could use it. For one thread.
  */
 final class AdminClient {
     private static final int CONNECT_LIMIT_MILLIS = 1_500;
@@ -42,7 +42,7 @@ final class AdminClient {
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{16,512}");
     private static final int ANSWER_LIMIT_BYTES = 64 << 20;
 
-    /** An answer that isn't about who leads. */
+    /** A master's answer, other than one about the leadership. */
     record Answer(int status, String body) {}
 
     private static final class NotReachedException extends Exception {
@@ -63,13 +63,13 @@ final class AdminClient {
     private final long limitMillis;
     private final RecordReader records = new RecordReader();
 
-    /** The master that answered last is asked first. */
+    /** The master that answered last; it is asked first. */
     private @Nullable Endpoint last;
 
     /**
-     * Reads the files that are named.
+     * Reads the files that the settings name.
      *
-     * @throws CliException where one can't be used
+     * @throws CliException if a file can't be used
      */
     AdminClient(MastersSetting setting, long limitMillis) throws CliException {
         this.masters = setting.masters();
@@ -108,8 +108,8 @@ final class AdminClient {
     }
 
     /**
-     * With a stolen key of an agent on a master's host somebody could answer in that master's place, and be given a token. Masters have names of
-     * their own where their settings say so, so that only an agent's name tells.
+     * Rejects an agent's certificate. With the stolen key of an agent on a master's host, an attacker could pose as that master and
+     * receive a token. Masters may have names of their own by their settings, so only an agent's name can be recognized.
      */
     private static @Nullable String isNoAgent(CertificateNames names) {
         return PeerRules.USUAL.anyAgent(names)
@@ -122,12 +122,12 @@ final class AdminClient {
         return sockets != null;
     }
 
-    /** The body of a view. */
+    /** Fetches a view, and returns its body. */
     String get(String path) throws CliException {
         return checked(ask("GET", path, ""));
     }
 
-    /** The answer to a command, accepted (200) or refused (409). */
+    /** Sends a command, and returns the answer: accepted (200) or refused (409). */
     Answer post(String path, Object body) throws CliException {
         Answer answer = ask("POST", path, write(body));
         if (answer.status() != 200 && answer.status() != 409) {
@@ -188,7 +188,7 @@ final class AdminClient {
         }
     }
 
-    /** Goes round until somebody leads, for as long as an election may take. */
+    /** Asks the masters in turn until there is a leader, for as long as an election may take. */
     private Answer ask(String method, String path, String body) throws CliException {
         long start = System.nanoTime();
         long patience = Math.min(limitMillis, NO_LEADER_PATIENCE_MILLIS);

@@ -49,7 +49,7 @@ final class AgentFiles {
         }
     }
 
-    /** Its address, in a form that can be a member's name and a directory's. */
+    /** The server's address, in a form that is valid as a member's name and as a directory's name. */
     private static String member(Endpoint server) throws CliException {
         String name = (server.host() + "-" + server.port()).replace(':', '-').replaceFirst("^-+", "");
         if (!Section.NAME.matcher(name).matches()) {
@@ -109,11 +109,11 @@ final class AgentFiles {
     }
 
     /**
-     * Writes them.
+     * Writes the planned files.
      *
-     * @param without groups whose agents need none
-     * @return their paths
-     * @throws CliException where one can't be written; those before it are there then
+     * @param without the groups whose agents need no file
+     * @return the paths of the written files
+     * @throws CliException if a file can't be written; the files before it then remain
      */
     List<String> write(List<String> without) throws CliException {
         List<String> written = new ArrayList<>();

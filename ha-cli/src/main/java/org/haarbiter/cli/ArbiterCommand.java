@@ -2,7 +2,7 @@ package org.haarbiter.cli;
 
 import java.io.IOException;
 
-/** What the commands that ask the masters have in common. */
+/** The base class of the commands that ask the masters. */
 abstract class ArbiterCommand extends HactlCommand {
 
     @Override
@@ -19,22 +19,22 @@ abstract class ArbiterCommand extends HactlCommand {
         return true;
     }
 
-    /** Does it where they aren't. */
+    /** Runs the command if it needs no masters. */
     int runWithoutMasters() throws CliException {
         throw new IllegalStateException("this command needs masters");
     }
 
-    /** Whether it knows {@code -o html}. */
+    /** Whether the command supports {@code -o html}. */
     boolean writesHtml() {
         return false;
     }
 
-    /** Does it, and returns the exit code. */
+    /** Runs the command, and returns the exit code. */
     abstract int run(AdminClient client) throws CliException;
 
     /**
-     * Asks for a view and shows it: the API's own answer where JSON was asked for, otherwise as the printer does. Without a
-     * leader, what one master knows is all that there is: it is shown, and the exit code says so.
+     * Fetches a view and prints it: as the API's own answer if JSON was asked for, otherwise with the printer. Without a leader, it
+     * prints one master's local view, and the exit code says so.
      */
     final <T> int show(AdminClient client, String path, Class<T> type, Printer<T> printer) throws CliException {
         String body;
@@ -60,7 +60,7 @@ abstract class ArbiterCommand extends HactlCommand {
     /** Writes a record for people. */
     @FunctionalInterface
     interface Printer<T> {
-        /** Writes it. */
+        /** Writes the view. */
         void print(T view) throws CliException;
     }
 
@@ -69,7 +69,7 @@ abstract class ArbiterCommand extends HactlCommand {
                 .replace("+", "%20");
     }
 
-    /** Asks on a terminal; without one the answer must already be on the command line. */
+    /** Asks for confirmation on a terminal. Without a terminal, the confirmation must be given on the command line. */
     final void confirm(String question, String expected) throws CliException {
         Surroundings surroundings = hactl().surroundings();
         if (!surroundings.terminal()) {

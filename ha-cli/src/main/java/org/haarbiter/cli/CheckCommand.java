@@ -37,7 +37,7 @@ final class CheckCommand extends ArbiterCommand {
                             + " that grants what is missing, disk, ports, masters, certificates. Needs ha-agent there.")
     private @Nullable Path agent;
 
-    /** That of a checkout is the one beside this hactl, which its launcher names. */
+    /** The paths at which ha-agent is looked for. In a checkout it lies beside this hactl, whose launcher names the place. */
     private static List<Path> agents() {
         List<Path> agents = new ArrayList<>();
         String home = System.getProperty("org.haarbiter.home");
@@ -121,10 +121,10 @@ final class CheckCommand extends ArbiterCommand {
     }
 
     /**
-     * What keeps a group from failing over safely.
+     * A group's readiness to fail over safely.
      *
-     * @param candidates who could take over now
-     * @param missing each with what to do
+     * @param candidates the members that could take over now
+     * @param missing the missing conditions, each with its remedy
      */
     record GroupReadiness(String group, boolean ready, List<String> candidates, List<String> missing) {
         /** Copies the lists. */

@@ -11,7 +11,7 @@ final class CliException extends Exception {
         this(exitCode, sentence, "");
     }
 
-    /** With the API's own answer, which {@code -o json} prints. */
+    /** Creates the exception with the API's own answer, which {@code -o json} prints. */
     CliException(int exitCode, String sentence, String json) {
         super(sentence);
         this.exitCode = exitCode;

@@ -5,14 +5,18 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** A command that does nothing without a subcommand but ask for one. */
+/** A command that only holds subcommands. Without a subcommand it asks for one. */
 abstract class CommandOfCommands implements Runnable {
     private final String question;
 
     @Spec
     private @Nullable CommandSpec spec;
 
-    /** @param question with all that can be meant */
+    /**
+     * Creates the command.
+     *
+     * @param question the text that asks for a subcommand, and lists all choices
+     */
     CommandOfCommands(String question) {
         this.question = question;
     }

@@ -100,7 +100,7 @@ final class DnsCommand extends ArbiterCommand {
         return "/v1/dns" + (query.isEmpty() ? "" : "?" + String.join("&", query));
     }
 
-    /** What is wrong with one server's answers. */
+    /** The differences between the servers' answers and the wanted names. */
     private static List<String> differences(DnsView view) {
         List<String> lines = new ArrayList<>();
         for (DnsView.GroupNames group : view.groups()) {

@@ -23,7 +23,7 @@ final class DowntimeCommand extends ActCommand {
     @ArgGroup(multiplicity = "1")
     private @Nullable Duration duration;
 
-    /** How long, or no more. */
+    /** The length of the downtime, or the order to end it. */
     static final class Duration {
         @Option(
                 names = "--for",

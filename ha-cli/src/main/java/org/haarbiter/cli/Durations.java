@@ -10,9 +10,9 @@ final class Durations {
     private Durations() {}
 
     /**
-     * In milliseconds.
+     * Parses a duration into milliseconds.
      *
-     * @param option whose value it is
+     * @param option the option that the value was given for
      */
     static long millis(String option, String duration) throws CliException {
         Matcher parts = DURATION.matcher(duration);

@@ -214,12 +214,12 @@ final class EndpointCommand extends CommandOfCommands {
         @Parameters(index = "1", paramLabel = "ENDPOINT", description = ENDPOINT)
         private String endpoint = "";
 
-        /** An act about an endpoint, from its parts. */
+        /** Builds an act about an endpoint from its parts. */
         interface Kind {
             Act of(String group, String member, String by, String reason);
         }
 
-        /** What is asked of the masters. */
+        /** The kind of act that is sent to the masters. */
         abstract Kind kind();
 
         @Override
@@ -253,7 +253,7 @@ final class EndpointCommand extends CommandOfCommands {
             description =
                     "Keeps an endpoint in the DNS or out of it, as it is now, whatever the checks find, until it is released.")
     static final class Hold extends Order {
-        /** As it is now without either. */
+        /** The options that hold an endpoint in or out of the DNS. Without either, the endpoint is held as it is now. */
         static final class Where {
             @Option(names = "--in", description = "In, even if it is out now.")
             private boolean in;

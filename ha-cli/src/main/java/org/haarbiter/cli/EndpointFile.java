@@ -9,7 +9,7 @@ import org.haarbiter.settings.Section;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.settings.SettingsReader;
 
-/** A group of endpoints as a person writes it down. Every setting and its limits: docs/endpoints.md. */
+/** The file in which an operator describes a group of endpoints. Every setting and its limits: docs/endpoints.md. */
 final class EndpointFile {
     private static final int USUAL_TTL_SECONDS = 5;
     private static final int USUAL_INTERVAL_MILLIS = 2_000;
@@ -42,7 +42,7 @@ final class EndpointFile {
     }
 
     /**
-     * Reads it.
+     * Reads the file.
      *
      * @throws SettingsException with every mistake
      */

@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-/** How {@code hactl} ends. The numbers are part of the interface and never change. */
+/** The exit codes of {@code hactl}. The numbers are part of the interface and never change. */
 final class ExitCode {
     /** Done. */
     static final int OK = 0;
@@ -14,9 +14,9 @@ final class ExitCode {
     static final int NO_LEADER = 4;
     /** No such group, member, master or switch; a Sentinel has no such group. */
     static final int NOT_FOUND = 5;
-    /** Sent, and not known to be complete in time. */
+    /** The command was sent, but wasn't known to be complete in time. */
     static final int INCOMPLETE = 6;
-    /** The masters don't know who asks, or that one's role is too low. */
+    /** The masters don't know the caller, or the caller's role is too low. */
     static final int NOT_ALLOWED = 7;
 
     private ExitCode() {}

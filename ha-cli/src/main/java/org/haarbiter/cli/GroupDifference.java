@@ -12,12 +12,12 @@ import org.haarbiter.admin.PolicyChange;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What must change for a group to be as it is wanted.
+ * The changes that bring a group to its wanted settings.
  *
- * @param policy what of its policy, null for what stays
- * @param set classes that are to be made, or become others
- * @param removed names of classes that are to go
- * @param lines the same for people, one a change
+ * @param policy the changes to the policy; a field is null if it stays
+ * @param set the classes to create or change
+ * @param removed the names of the classes to remove
+ * @param lines the same changes for people, one line each
  */
 record GroupDifference(PolicyChange policy, List<ClassChange> set, List<String> removed, List<Line> lines) {
 
@@ -25,8 +25,8 @@ record GroupDifference(PolicyChange policy, List<ClassChange> set, List<String> 
      * A change.
      *
      * @param setting such as {@code priority} or {@code class marketing}
-     * @param from how it is; empty where it is to be made
-     * @param to how it is to be; empty where it is to go
+     * @param from the current value; empty if the setting is to be created
+     * @param to the wanted value; empty if the setting is to be removed
      */
     record Line(String setting, String from, String to) {
         @Override
@@ -38,7 +38,7 @@ record GroupDifference(PolicyChange policy, List<ClassChange> set, List<String> 
         }
     }
 
-    /** Between the two. */
+    /** Computes the difference between the current and the wanted settings. */
     static GroupDifference of(GroupSettings now, GroupSettings wanted) {
         List<Line> lines = new ArrayList<>();
         PolicyChange is = now.policy();

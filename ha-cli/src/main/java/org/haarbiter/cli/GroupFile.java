@@ -16,7 +16,10 @@ import org.haarbiter.settings.SettingsException;
 import org.haarbiter.settings.SettingsReader;
 import org.jspecify.annotations.Nullable;
 
-/** Groups as people write them down, with what is usual for all of a file. Every key and its limits: docs/configuration.md. */
+/**
+ * The files in which operators describe groups, with defaults for all groups of a file. Every key and its limits:
+ * docs/configuration.md.
+ */
 final class GroupFile {
     private static final int LEAST_PRIORITY = 9;
     private static final String MEMBER = "a member's name";
@@ -53,10 +56,10 @@ final class GroupFile {
     }
 
     /**
-     * Reads files that make one whole.
+     * Reads several files as one set of groups.
      *
-     * @return by name of the group
-     * @throws SettingsException with every mistake of every file; a group that stands in two of them is one
+     * @return the settings by group name
+     * @throws SettingsException with every mistake of every file; a group that appears in two files is a mistake
      */
     static SortedMap<String, GroupSettings> read(List<Path> files) {
         TreeMap<String, GroupSettings> groups = new TreeMap<>();
@@ -83,7 +86,7 @@ final class GroupFile {
         return groups;
     }
 
-    /** A group as it is, as a file that {@link #read} takes. */
+    /** A group's current settings, as the text of a file that {@link #read} accepts. */
     static String text(String name, GroupSettings settings) {
         Map<String, Object> group = new LinkedHashMap<>();
         PolicyChange policy = settings.policy();
@@ -132,7 +135,7 @@ final class GroupFile {
         return new GroupSettings(policy, section.has("classes") ? classes(section) : null);
     }
 
-    /** Where a limit isn't given it stays, and may be there. */
+    /** True if the group may have a lag limit. A limit that isn't given stays unchanged, so it may be set already. */
     private static boolean limited(PolicyChange policy) {
         Long millis = policy.maxLagMillis();
         Long transactions = policy.maxLagTransactions();

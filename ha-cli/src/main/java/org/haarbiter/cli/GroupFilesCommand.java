@@ -13,30 +13,30 @@ import org.haarbiter.admin.GroupSettings;
 import org.haarbiter.admin.GroupView;
 import org.haarbiter.admin.PolicyChange;
 
-/** What makes groups that which is written of them. */
+/** The base class of the commands that make groups match their files. */
 abstract class GroupFilesCommand extends ArbiterCommand {
 
     /**
-     * What became of a group.
+     * The result for one group.
      *
      * @param name the group
-     * @param changes what differs from the files
-     * @param refused why the masters took a change, or a part of it, no further; empty where they did, or weren't asked
+     * @param changes the differences from the files
+     * @param refused the masters' reason for refusing a change, or a part of it; empty if they accepted it, or weren't asked
      */
     record Applied(String name, List<GroupDifference.Line> changes, String refused) {}
 
     /**
-     * Of all files.
+     * The result for all files.
      *
-     * @param groups by name
+     * @param groups the result of each group, by name
      * @param applied whether the masters were asked to change anything
      */
     record Outcome(List<Applied> groups, boolean applied) {}
 
     /**
-     * Changes what differs, and says it.
+     * Applies the differences, and prints them.
      *
-     * @param dryRun only says it
+     * @param dryRun true to only print the differences
      * @return the exit code
      */
     final int change(AdminClient client, SortedMap<String, GroupSettings> wanted, boolean dryRun, String why)
@@ -61,7 +61,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         return refused ? ExitCode.REFUSED : ExitCode.OK;
     }
 
-    /** Of each group, all looked at before anything is changed. */
+    /** The difference of each group. All groups are compared before anything is changed. */
     private static SortedMap<String, GroupDifference> differences(
             AdminClient client, SortedMap<String, GroupSettings> wanted) throws CliException {
         TreeMap<String, GroupDifference> differences = new TreeMap<>();
@@ -83,7 +83,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         return differences;
     }
 
-    /** Of a group as it is; one that isn't adopted has none, and counts as not found. */
+    /** The current settings of a group. A group that isn't adopted has none, and counts as not found. */
     static GroupSettings settings(AdminClient client, String name) throws CliException {
         GroupSettings settings = client.read(client.get("/v1/groups/" + segment(name)), GroupView.class)
                 .settings();
@@ -95,7 +95,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         return settings;
     }
 
-    /** Up to the first refusal, which is handed back; empty where there was none. */
+    /** Sends the changes up to the first refusal, and returns that refusal; empty if there was none. */
     private String apply(AdminClient client, String group, GroupDifference difference, String why) throws CliException {
         List<Act> acts = new ArrayList<>();
         String user = hactl().surroundings().user();

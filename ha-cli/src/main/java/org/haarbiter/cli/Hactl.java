@@ -42,9 +42,9 @@ import picocli.CommandLine.Spec;
 public final class Hactl implements Runnable {
 
     /**
-     * In the order of the help; each is called as its class, without "Command". Picocli reads a command's annotations by
-     * reflection, which for all of them takes longer than anything else that hactl does, so only those are read whose names the
-     * command line has.
+     * The command classes, in the order of the help. A command's name is that of its class, without "Command". Picocli reads a
+     * command's annotations by reflection, which for all commands takes longer than anything else that hactl does. So only the
+     * commands named on the command line are read.
      */
     private static final List<Class<?>> COMMANDS = List.of(
             StatusCommand.class,
@@ -85,7 +85,7 @@ public final class Hactl implements Runnable {
         table,
         /** The API's own answer: one JSON object. */
         json,
-        /** The same as YAML, a document for each object. */
+        /** The API's own answer as YAML, one document for each object. */
         yaml,
         /** A page for a browser. */
         html
@@ -201,7 +201,7 @@ public final class Hactl implements Runnable {
         return command.getSimpleName().replace("Command", "").toLowerCase(Locale.ROOT);
     }
 
-    /** Knows all commands. */
+    /** A command line parser with all commands. */
     CommandLine commandLine() {
         return commandLine(COMMANDS);
     }
@@ -227,7 +227,7 @@ public final class Hactl implements Runnable {
         return commandLine;
     }
 
-    /** What is wrong, and the nearest right form: whoever mistyped one word needn't read about all options. */
+    /** Prints the mistake and the nearest correct usage. An operator who mistyped one word needn't read about all options. */
     private int misused(ParameterException exception) {
         PrintWriter err = surroundings.err();
         CommandLine commandLine = exception.getCommandLine();
@@ -242,7 +242,7 @@ public final class Hactl implements Runnable {
         return command.exitCodeOnInvalidInput();
     }
 
-    /** A command with what it needs, and what it may be given without an option. */
+    /** A command's short usage: its required options and its positional parameters. */
     private static String form(CommandSpec command) {
         StringBuilder form = new StringBuilder(command.qualifiedName());
         for (PositionalParamSpec each : command.positionalParameters()) {
@@ -279,7 +279,7 @@ public final class Hactl implements Runnable {
         return surroundings;
     }
 
-    /** Answers are the API's own, and nothing else is written to standard output. */
+    /** True if answers are the API's own, and nothing else is written to standard output. */
     boolean forMachines() {
         return output != Output.table;
     }

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** What all commands have in common, those that need no masters too. */
+/** The base class of all commands, including those that need no masters. */
 abstract class HactlCommand implements Callable<Integer> {
 
     @Spec
@@ -27,11 +27,11 @@ abstract class HactlCommand implements Callable<Integer> {
         return hactl().surroundings().out();
     }
 
-    /** Does it, and returns the exit code. */
+    /** Runs the command, and returns the exit code. */
     @Override
     public abstract Integer call() throws CliException;
 
-    /** What the masters said to a command, accepted or refused; {@code body} is the API's own answer. */
+    /** The masters' answer to a command, accepted or refused; {@code body} is the API's own answer. */
     record Judged(CommandResult result, String body) {}
 
     /** Sends a command. */

@@ -198,7 +198,7 @@ final class ImportCommand extends CommandOfCommands {
                     .toList();
         }
 
-        /** One profile goes for all groups: the one for the least patient. */
+        /** The one timing profile for all groups: that of the least patient group. */
         private static String fitting(List<ImportedGroup> groups) {
             return groups.stream()
                     .map(group -> Timing.Profile.valueOf(group.profile().toUpperCase(Locale.ROOT)))
@@ -207,7 +207,7 @@ final class ImportCommand extends CommandOfCommands {
                     .orElse("normal");
         }
 
-        /** Where the masters listen for agents; empty, and said so, where that isn't known. */
+        /** The addresses at which the masters listen for agents; empty, with a warning, if they aren't known. */
         private List<String> masters() throws CliException {
             List<MasterView> known;
             try {

@@ -12,18 +12,18 @@ import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What becomes of one of a Sentinel's groups here.
+ * One of a Sentinel's groups, translated for the arbiter.
  *
- * @param name the group; the same as Sentinel's, so that clients needn't change it
+ * @param name the group's name; the same as Sentinel's, so that clients needn't change it
  * @param primary its primary's address
- * @param members the primary first
- * @param settings what Sentinel is told of it, and what takes its place
+ * @param members the servers, the primary first
+ * @param settings Sentinel's settings for the group, each with its replacement
  * @param profile the timing profile whose silence is nearest to Sentinel's {@code down-after-milliseconds}
- * @param importable whether it can be announced to the masters; where not, the first of the problems says why
+ * @param importable whether the group can be announced to the masters; if not, the first problem says why
  * @param expected the group as the masters are to expect it
- * @param policy what it is to promise; null in it what the masters' section {@code redis} says
- * @param problems sentences, each with what to do
- * @param removals commands that make each Sentinel forget it
+ * @param policy the group's policy; a null field takes its value from the masters' section {@code redis}
+ * @param problems the problems as sentences, each with its remedy
+ * @param removals the commands that make each Sentinel forget the group
  */
 record ImportedGroup(
         String name,
@@ -42,10 +42,10 @@ record ImportedGroup(
     /**
      * One server.
      *
-     * @param address where it is
+     * @param address the server's address
      * @param role {@code primary} or {@code replica}
      * @param state {@code up}, or Sentinel's words for what is wrong
-     * @param priority its {@code replica-priority}; 0: never promoted; -1 where it isn't known, as of a primary
+     * @param priority its {@code replica-priority}; 0: never promoted; -1 if it isn't known, as for a primary
      */
     record MemberOfSentinel(String address, String role, String state, long priority) {}
 
@@ -53,8 +53,8 @@ record ImportedGroup(
      * A setting of Sentinel.
      *
      * @param setting Sentinel's name for it
-     * @param value as the Sentinel has it
-     * @param here what takes its place, as a sentence
+     * @param value the value that the Sentinel has
+     * @param here the setting's replacement in the arbiter, as a sentence
      */
     record Replaced(String setting, String value, String here) {}
 
@@ -67,10 +67,10 @@ record ImportedGroup(
     }
 
     /**
-     * Looks at a group.
+     * Translates a group that a Sentinel watches.
      *
-     * @param all the Sentinel's groups, this one too
-     * @param asked the Sentinel that told of it
+     * @param all all groups of the Sentinel, including this group
+     * @param asked the Sentinel that reported the group
      */
     static ImportedGroup of(WatchedGroup group, List<WatchedGroup> all, Endpoint asked, PolicyChange policy) {
         Timing.Profile profile = nearest(group.downAfterMillis());
@@ -119,7 +119,7 @@ record ImportedGroup(
         return linked ? "up" : "up, without its source";
     }
 
-    /** By ratio; of two that are equally near the slower one. */
+    /** The profile whose silence is nearest to the given time, by ratio. Of two equally near profiles, the slower one wins. */
     static Timing.Profile nearest(long downAfterMillis) {
         Timing.Profile nearest = Timing.Profile.WIDE;
         for (Timing.Profile profile : List.of(Timing.Profile.NORMAL, Timing.Profile.FAST)) {
@@ -181,7 +181,7 @@ record ImportedGroup(
 
     // What is missing or wrong
 
-    /** What can't be announced to the masters at all. */
+    /** The problems that keep the group from being announced to the masters at all. */
     private static List<String> obstacles(WatchedGroup group, List<WatchedGroup> all) {
         List<String> obstacles = new ArrayList<>();
         String name = Section.groupProblem(group.name());
@@ -279,7 +279,7 @@ record ImportedGroup(
         return host.startsWith("127.") || host.equals("::1") || host.equals("localhost");
     }
 
-    /** What the masters are told of it, as YAML. */
+    /** The group's settings as the masters are told them, in YAML. */
     String yaml() {
         StringBuilder text = new StringBuilder();
         text.append("group: ").append(quoted(name)).append('\n');
@@ -304,7 +304,7 @@ record ImportedGroup(
         }
     }
 
-    /** A text in YAML. */
+    /** Quotes a text for YAML. */
     static String quoted(String text) {
         return "\"" + text.replace("\\", "\\\\").replace("\"", "\\\"") + "\"";
     }

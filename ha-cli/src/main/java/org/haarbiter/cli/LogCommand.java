@@ -126,7 +126,7 @@ final class LogCommand extends ArbiterCommand {
         return value == null ? "" : "&" + name + "=" + segment(value);
     }
 
-    /** Entries as they come. A master that can't be reached, or no leader, is said once and waited for. */
+    /** Prints log entries as they come. If no master can be reached, or there is no leader, it says so once and waits. */
     private int follow(AdminClient client, long sinceMillis) throws CliException {
         String path =
                 "/v1/log?limit=" + MOST + (group == null ? "" : "&group=" + segment(Objects.requireNonNull(group)));
@@ -162,7 +162,7 @@ final class LogCommand extends ArbiterCommand {
         }
     }
 
-    /** In the order of the log. */
+    /** All events, in the order of the log. */
     private static List<EventView> events(LogView log) {
         List<EventView> events = new ArrayList<>(log.events());
         log.switches().forEach(one -> events.addAll(one.events()));

@@ -129,7 +129,10 @@ public final class ManPages {
         return sentence.endsWith(".") ? sentence.substring(0, sentence.length() - 1) : sentence;
     }
 
-    /** A backslash begins an escape, a dot or an apostrophe at a line's start a request, and a plain minus is set as a hyphen. */
+    /**
+     * Escapes text for roff. There a backslash begins an escape, and a dot or an apostrophe at a line's start begins a request. A
+     * plain minus would be set as a hyphen.
+     */
     private static String text(String plain) {
         String escaped = plain.replace("\\", "\\e").replace("-", "\\-").replace("\n", " ");
         return escaped.startsWith(".") || escaped.startsWith("'") ? "\\&" + escaped : escaped;

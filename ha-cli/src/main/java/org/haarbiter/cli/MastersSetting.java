@@ -12,14 +12,14 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the masters are, and how one shows who one is. Each from the command line, the environment or a settings file, in this
- * order.
+ * The masters' addresses and the caller's credentials. Each value comes from the command line, the environment or a settings file,
+ * in this order.
  *
- * @param masters their admin addresses
- * @param ca who issues the masters' certificates; null for plain HTTP
- * @param certificate one's own; null for none
- * @param key its key; given exactly when {@code certificate} is
- * @param tokenFile a file that holds one's token; null for none
+ * @param masters the masters' admin addresses
+ * @param ca the authority that issues the masters' certificates; null for plain HTTP
+ * @param certificate the caller's certificate; null for none
+ * @param key the certificate's key; given exactly when {@code certificate} is
+ * @param tokenFile a file that holds the caller's token; null for none
  */
 record MastersSetting(
         List<Endpoint> masters,
@@ -28,7 +28,7 @@ record MastersSetting(
         @Nullable Path key,
         @Nullable Path tokenFile) {
 
-    /** What the command line says, each null where it doesn't. */
+    /** The values from the command line; each is null if it wasn't given. */
     record Options(
             @Nullable String masters,
             @Nullable Path ca,
@@ -36,7 +36,7 @@ record MastersSetting(
             @Nullable Path key,
             @Nullable Path tokenFile) {}
 
-    /** Plain HTTP, and nobody says who one is. */
+    /** Settings for plain HTTP, without credentials. */
     static MastersSetting plain(List<Endpoint> masters) {
         return new MastersSetting(masters, null, null, null, null);
     }

@@ -10,16 +10,16 @@ import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 
-/** Times to come, as people give and read them: in the time zone of this machine where none is said. */
+/** Future times, as operators give and read them. The time zone is this machine's unless another is given. */
 final class Moments {
     private static final DateTimeFormatter SHOWN = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss XXX", Locale.ROOT);
 
     private Moments() {}
 
     /**
-     * In milliseconds since 1970.
+     * Parses a time into milliseconds since 1970.
      *
-     * @param option whose value it is
+     * @param option the option that the value was given for
      */
     static long wallMillis(String option, String text, ZonedDateTime now) throws CliException {
         try {

@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
-/** Who runs the command, for the switch log. It is what the machine says, not a proof. */
+/** The name of the operator who runs the command, for the switch log. The machine reports it; it proves nothing. */
 final class Operator {
     private Operator() {}
 

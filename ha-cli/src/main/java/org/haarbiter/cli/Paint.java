@@ -8,7 +8,7 @@ import com.github.freva.asciitable.Styler;
 import java.util.List;
 import java.util.Locale;
 
-/** How things look: tables without borders, colours only where they are wanted. */
+/** Formats output: tables without borders, colours only where they are wanted. */
 record Paint(boolean colored) {
     private static final String RED = "31";
     private static final String GREEN = "32";
@@ -50,13 +50,13 @@ record Paint(boolean colored) {
         return colored && !text.isBlank() ? "\u001b[" + code + "m" + text + "\u001b[0m" : text;
     }
 
-    /** The padding stays uncoloured: it is what lines are trimmed by. */
+    /** Colours a table cell. The padding stays uncoloured, so that lines can be trimmed. */
     private String cell(String padded) {
         String word = padded.strip();
         return word.isEmpty() ? padded : padded.replace(word, state(word));
     }
 
-    /** Columns as wide as they need be, never cut: a name that can't be copied from a table is worth nothing. */
+    /** Formats a table. Columns are as wide as needed and never cut, so that names can be copied from them. */
     String table(List<String> headers, List<List<String>> rows) {
         Column[] columns = headers.stream()
                 .map(header -> new Column()
@@ -84,7 +84,7 @@ record Paint(boolean colored) {
         return trimmed.toString();
     }
 
-    /** 850 ms, 4.2 s, 3 min, 5 h; a dash where it isn't known. */
+    /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it isn't known. */
     static String duration(long millis) {
         if (millis < 0) {
             return "-";

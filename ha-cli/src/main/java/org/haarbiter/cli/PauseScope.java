@@ -5,14 +5,14 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** What a pause is about. Picocli sees to it that exactly one is given. */
+/** The scope of a pause. Picocli ensures that exactly one scope is given. */
 final class PauseScope {
 
     /**
-     * As the masters are told; both are null for the fleet.
+     * The scope as it is sent to the masters; both fields are null for the fleet.
      *
-     * @param group null where it isn't one
-     * @param site null where it isn't one
+     * @param group null if the scope isn't a group
+     * @param site null if the scope isn't a site
      */
     record Named(@Nullable String group, @Nullable SiteChange site) {}
 
@@ -25,7 +25,7 @@ final class PauseScope {
     @Option(names = "--fleet", description = "Every group.")
     private boolean fleet;
 
-    /** What was given; a group must be known. */
+    /** The scope that was given; a group must be known to the masters. */
     static Named named(@Nullable PauseScope which, AdminClient client) throws CliException {
         if (which == null || which.fleet) {
             return new Named(null, null);

@@ -4,7 +4,7 @@ import org.haarbiter.admin.PolicyChange;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** What a group is to promise, as options of a command. */
+/** A group's policy, as options of a command. */
 final class PolicyOptions {
 
     @Option(

@@ -21,17 +21,20 @@ import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the records of the admin API from JSON: of numbers, booleans, strings, records, lists and sorted maps. Jackson's own
- * binding does that as well, and takes a third of hactl's start to get ready for dates, locales and all that isn't here. For one
- * thread.
+ * Reads the records of the admin API from JSON: numbers, booleans, strings, records, lists and sorted maps. Jackson's own binding
+ * could do that, but spends a third of hactl's start on dates, locales and other unused types. For one thread.
  *
- * <p>What a record doesn't know is passed over, since a master of a later version may say more; of what one of an earlier version
- * doesn't say, collections and strings are empty, numbers 0 and the rest null. Texts come without what would command a terminal.
+ * <p>Unknown fields are skipped, since a master of a later version may send more. Fields that an earlier version doesn't send get
+ * defaults: collections and strings are empty, numbers 0 and the rest null. Terminal control characters are removed from texts.
  */
 final class RecordReader {
     private record Component(int place, Type type) {}
 
-    /** @param absent what each component is where nothing is said of it */
+    /**
+     * The constructor and components of a record type.
+     *
+     * @param absent the value of each component if the JSON lacks it
+     */
     private record Shape(
             Constructor<?> constructor, Map<String, Component> components, List<@Nullable Object> absent) {}
 

@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Runs commands that read, against an answer of its own, and prints nothing: {@code archive-classes.sh} has the JVM write down
- * which classes that takes.
+ * Runs read-only commands against a built-in answer, and prints nothing. {@code archive-classes.sh} has the JVM record the classes
+ * that they load.
  */
 final class RehearsalMain {
     private static final String ANSWER = """

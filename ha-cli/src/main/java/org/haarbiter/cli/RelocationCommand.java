@@ -10,11 +10,11 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Moves all groups of a site, as the masters' leader does it, and shows how far that is. */
+/** Has the leader move all groups of a site, and shows the progress. */
 abstract class RelocationCommand extends ArbiterCommand {
     private static final long LOOK_MILLIS = 300;
 
-    /** What keeps the rest of the groups for so many looks won't pass by itself in a moment. */
+    /** The number of polls after which blocked groups count as stuck: their problem won't pass by itself in a moment. */
     private static final int STUCK_LOOKS = 10;
 
     @Parameters(paramLabel = "SITE", description = "The data centre, as the agents' settings call it.")
@@ -62,10 +62,10 @@ abstract class RelocationCommand extends ArbiterCommand {
             description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
     private int waitLimitSeconds;
 
-    /** Ctrl-C was pressed, and somebody else says so. */
+    /** True once Ctrl-C was pressed; the shutdown hook reports that. */
     private volatile boolean interrupted;
 
-    /** An act about a data centre, from its parts. */
+    /** Builds an act about a data centre from its parts. */
     interface Kind {
         Act of(SiteChange site, String by, String reason);
     }
@@ -76,7 +76,7 @@ abstract class RelocationCommand extends ArbiterCommand {
     /** The state of a group that has been moved. */
     abstract String after();
 
-    /** What is asked before it begins. */
+    /** The question that the operator must confirm before the move begins. */
     abstract String question(SiteView view, long movable);
 
     final String site() {
@@ -131,7 +131,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                 .toList();
     }
 
-    /** Sends it, and says what the masters said. */
+    /** Sends the act, and prints the masters' answer. */
     final void send(AdminClient client, Kind kind) throws CliException {
         checkReason();
         String why = reason == null ? "" : reason.strip();
@@ -170,7 +170,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                                         .stripTrailing());
     }
 
-    /** Until all groups are moved, or those that are left can't be. */
+    /** Shows the progress until all groups are moved, or the remaining groups can't be. */
     private int follow(AdminClient client, List<SiteView.GroupMove> wanted) throws CliException {
         Thread onInterrupt = new Thread(this::stopMoving, "interrupted");
         Runtime.getRuntime().addShutdownHook(onInterrupt);
@@ -183,7 +183,7 @@ abstract class RelocationCommand extends ArbiterCommand {
         }
     }
 
-    /** In the thread that the JVM runs when it is ended by a signal. */
+    /** Asks the masters to stop moving groups. Runs in the shutdown hook, when a signal ends the JVM. */
     private void stopMoving() {
         interrupted = true;
         Surroundings surroundings = hactl().surroundings();

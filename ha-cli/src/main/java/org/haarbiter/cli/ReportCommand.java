@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
 final class ReportCommand extends ArbiterCommand {
     private static final DateTimeFormatter MOMENT = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
-    /** What a page or a text consists of: tables, each under its heading. */
+    /** One part of the report, as a page or as text: a table under its heading. */
     private record Part(String heading, List<String> columns, List<List<String>> rows) {}
 
     @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Only this group.")
@@ -132,14 +132,14 @@ final class ReportCommand extends ArbiterCommand {
                 heading, List.of(first, "AVAILABLE", "NINES", "DOWN", "LONGEST", "FAILURES", "PLANNED SWITCHES"), rows);
     }
 
-    /** Never rounded up: 100 % is said only of what was never down. */
+    /** Formats an availability in percent. It is never rounded up: 100 % means that there was no downtime. */
     static String percent(double availability) {
         return availability >= 1
                 ? "100 %"
                 : String.format(Locale.ROOT, "%.5f %%", Math.floor(availability * 10_000_000) / 100_000);
     }
 
-    /** 0.9995 has three. */
+    /** The number of nines of an availability; 0.9995 has three. */
     static String nines(double availability) {
         // 1 - 0.999 is a little more than 0.001.
         return availability >= 1 ? "all" : Integer.toString((int) Math.floor(-Math.log10(1 - availability) + 1e-9));

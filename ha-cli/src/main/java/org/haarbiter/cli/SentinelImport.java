@@ -4,14 +4,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What moving over from a Sentinel comes to. {@code hactl -o json import sentinel}.
+ * The result of an import from a Sentinel, as {@code hactl -o json import sentinel} prints it.
  *
  * @param sentinel the Sentinel that was read
  * @param profile the timing profile that fits the least patient of the groups
- * @param groups by name
- * @param steps of moving over, in order
- * @param applied what the masters said, a sentence for each group; empty without {@code --apply}
- * @param refused the groups that aren't expected by the masters now although that was asked for
+ * @param groups the groups, by name
+ * @param steps the steps of the migration, in order
+ * @param applied the masters' answers, a sentence for each group; empty without {@code --apply}
+ * @param refused the groups that the masters don't expect now, although that was asked for
  * @param written the agents' settings that were written
  */
 record SentinelImport(
@@ -32,7 +32,7 @@ record SentinelImport(
         written = List.copyOf(written);
     }
 
-    /** What a person does, in this order. */
+    /** The steps that the operator takes, in order. */
     static List<String> steps(String sentinel, String profile, List<ImportedGroup> groups) {
         List<String> steps = new ArrayList<>();
         steps.add("Masters: 3 or 5, each with a 'sentinel' address, and 'timing: {profile: " + profile

@@ -35,7 +35,7 @@ final class SentinelReader {
     /**
      * A reader that isn't connected yet.
      *
-     * @param login for this Sentinel and the others that it knows; null for none
+     * @param login the login for this Sentinel and the others that it knows; null for none
      * @param limitMillis the longest to wait for an answer
      */
     SentinelReader(Endpoint asked, @Nullable Credentials login, int limitMillis) {
@@ -56,7 +56,7 @@ final class SentinelReader {
     /**
      * All groups that the Sentinel watches, by name.
      *
-     * @throws CliException with why it can't be read: nobody answers, it isn't a Sentinel, or it wants another login
+     * @throws CliException if the Sentinel can't be read: nobody answers, it isn't a Sentinel, or it wants another login
      */
     List<WatchedGroup> groups() throws CliException {
         List<WatchedGroup> groups = new ArrayList<>();
@@ -155,7 +155,7 @@ final class SentinelReader {
                 others);
     }
 
-    /** What another Sentinel says; a problem is an answer too. */
+    /** Asks another Sentinel for the primary of each group; a problem counts as an answer too. */
     private Map<String, WatchedGroup.Opinion> opinions(Endpoint sentinel, List<String> groups) {
         Map<String, WatchedGroup.Opinion> opinions = new TreeMap<>();
         Function<String, WatchedGroup.Opinion> mute = problem -> new WatchedGroup.Opinion(sentinel, null, problem);
@@ -217,7 +217,7 @@ final class SentinelReader {
                         + " (" + EXPECTED + ")");
     }
 
-    /** In one line: what the other end said, or what the network said. */
+    /** The error in one line: the message of the other end, or of the network. */
     private static String words(JedisException e) {
         if (cause(e, UnknownHostException.class) != null) {
             return "the host name isn't known";

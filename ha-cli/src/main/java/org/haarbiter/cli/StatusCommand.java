@@ -16,7 +16,7 @@ import picocli.CommandLine.Command;
                 + StatusCommand.AT_A_GLANCE
                 + " groups those that are well are only counted; hactl group list shows all.")
 final class StatusCommand extends ArbiterCommand {
-    /** So many lines fit on a large terminal, and the problems above them don't scroll away. */
+    /** The most groups that are all listed. So many lines fit on a large terminal, and the problems above them don't scroll away. */
     static final int AT_A_GLANCE = 50;
 
     @Override
@@ -64,7 +64,7 @@ final class StatusCommand extends ArbiterCommand {
         status.groups().forEach(group -> printScheduled(out, group.name(), group.scheduled()));
     }
 
-    /** One line on the planned switch that is to come; nothing where there is none. */
+    /** Prints one line on the scheduled switch; nothing if there is none. */
     static void printScheduled(PrintWriter out, String group, @Nullable ScheduledView scheduled) {
         if (scheduled != null) {
             out.println("Scheduled: switchover of " + group

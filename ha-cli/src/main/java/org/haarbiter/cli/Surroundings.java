@@ -12,15 +12,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a command sees of the machine it runs on.
+ * A command's view of the machine that it runs on.
  *
- * @param environment the variables
- * @param settingsFiles where settings are looked for, the first that exists counts
- * @param user who runs it, {@code user@host}
- * @param terminal standard input and output are a terminal: ask, and use colours
- * @param in for answers to questions
- * @param out for what was asked for
- * @param err for what went wrong
+ * @param environment the environment variables
+ * @param settingsFiles the settings files to look for; the first that exists counts
+ * @param user the operator, {@code user@host}
+ * @param terminal true if standard input and output are a terminal; commands then ask questions and use colours
+ * @param in the input for answers to questions
+ * @param out the output for results
+ * @param err the output for errors
  */
 record Surroundings(
         Map<String, String> environment,
@@ -31,7 +31,7 @@ record Surroundings(
         PrintWriter out,
         PrintWriter err) {
 
-    /** Those of this process. */
+    /** The surroundings of this process. */
     static Surroundings ofProcess() {
         Map<String, String> environment = System.getenv();
         String home = environment.getOrDefault("HOME", System.getProperty("user.home", "/"));
@@ -45,7 +45,10 @@ record Surroundings(
                 new PrintWriter(System.err, true, StandardCharsets.UTF_8));
     }
 
-    /** By the kernel's name of the open file: what the JDK's console says of it changed between versions. */
+    /**
+     * True if the descriptor is a terminal, judged by the kernel's name of the open file. The JDK console's answer to this changed
+     * between versions.
+     */
     private static boolean isTerminal(int descriptor) {
         try {
             String target = Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor))

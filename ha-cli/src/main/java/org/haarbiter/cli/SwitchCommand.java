@@ -13,7 +13,7 @@ abstract class SwitchCommand extends SwitchingCommand {
         return group;
     }
 
-    /** As {@link SwitchingCommand#perform}, of this group. */
+    /** Calls {@link SwitchingCommand#perform} for this command's group. */
     final int perform(AdminClient client, String member, Act act, BiPredicate<String, String> wanted)
             throws CliException {
         return perform(client, group, member, act, wanted);

@@ -3,7 +3,7 @@ package org.haarbiter.cli;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** A switch for which a person may name who takes over, in either way that others of hactl's commands know. */
+/** A switch whose candidate the operator may name, as a parameter or as an option, as in other commands of hactl. */
 abstract class SwitchToCommand extends SwitchCommand {
     @Parameters(
             index = "1",
@@ -15,7 +15,7 @@ abstract class SwitchToCommand extends SwitchCommand {
     @Option(names = "--to", paramLabel = "MEMBER", description = "The same.")
     private String to = "";
 
-    /** Who is to take over; empty for the best. */
+    /** The member that is to take over; empty for the best candidate. */
     final String to() throws CliException {
         if (!member.isEmpty() && !to.isEmpty() && !member.equals(to)) {
             throw new CliException(

@@ -36,8 +36,8 @@ abstract class SwitchingCommand extends ActCommand {
      * Begins the switch and follows it.
      *
      * @param member the member that is meant; empty where the arbiter shall choose
-     * @param act what is sent
-     * @param wanted whether the group's primary after it is the right one, with what it was before
+     * @param act the act to send
+     * @param wanted tests whether the new primary is the right one; it gets the old primary and the new one
      */
     final int perform(AdminClient client, String group, String member, Act act, BiPredicate<String, String> wanted)
             throws CliException {

@@ -8,17 +8,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * A group as a Redis Sentinel knows it.
  *
- * @param name what Sentinel and its clients call it
+ * @param name the name that Sentinel and its clients use
  * @param primary its primary
- * @param flags of the primary, such as {@code o_down}; {@code master} is left out
+ * @param flags the primary's flags, such as {@code o_down}; {@code master} is left out
  * @param quorum how many Sentinels must find the primary down
  * @param downAfterMillis silence after which a server counts as down
  * @param failoverTimeoutMillis {@code failover-timeout}
  * @param parallelSyncs replicas that go over to a new primary at once
  * @param notificationScript empty where there is none
  * @param clientReconfigScript empty where there is none
- * @param replicas by address
- * @param others what each other Sentinel that it knows says
+ * @param replicas the replicas, by address
+ * @param others the opinion of each other Sentinel that this Sentinel knows
  */
 record WatchedGroup(
         String name,
@@ -38,8 +38,8 @@ record WatchedGroup(
      *
      * @param flags such as {@code s_down}; {@code slave} is left out
      * @param priority its {@code replica-priority}; 0: never promoted
-     * @param linked its connection to its source is up
-     * @param source whom it says that it follows; null where that isn't known
+     * @param linked true if the replica's connection to its source is up
+     * @param source the server that the replica says it follows; null if that isn't known
      */
     record Replica(
             Endpoint address,
@@ -54,10 +54,10 @@ record WatchedGroup(
     }
 
     /**
-     * What another Sentinel takes for the primary.
+     * Another Sentinel's opinion on which server is the primary.
      *
-     * @param sentinel that one
-     * @param primary null where it named none
+     * @param sentinel the other Sentinel
+     * @param primary the primary that it named; null if it named none
      * @param problem why it named none; empty where it did
      */
     record Opinion(Endpoint sentinel, @Nullable Endpoint primary, String problem) {}

@@ -12,7 +12,7 @@ final class YamlText {
 
     private YamlText() {}
 
-    /** One document, with its beginning marked, so that several make a stream. */
+    /** Converts JSON to one YAML document. Its beginning is marked, so that several documents make a stream. */
     static String of(String json) throws CliException {
         Object value;
         try {
@@ -24,7 +24,7 @@ final class YamlText {
         return of(value);
     }
 
-    /** The same of mappings, lists and words. */
+    /** Writes maps, lists and strings as one YAML document, with its beginning marked. */
     static String of(Object value) {
         return new Dump(DumpSettings.builder()
                         .setDefaultFlowStyle(FlowStyle.BLOCK)

@@ -3,17 +3,17 @@ package org.haarbiter.admin;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A manual act, as {@code POST /v1/commands} takes it; {@link Acts} reads and writes its JSON. An operator may ask for it where nothing else is
- * said. A group is one of databases, and a member is one of its servers, where nothing else is said.
+ * A manual act, as {@code POST /v1/commands} takes it; {@link Acts} reads and writes its JSON. Unless stated otherwise, an
+ * operator may ask for it, a group is a database group, and a member is one of its servers.
  */
 public sealed interface Act {
-    /** Who asks, {@code user@host}. */
+    /** The requester, {@code user@host}. */
     String by();
 
-    /** Why; never blank. */
+    /** The reason for the act; never blank. */
     String reason();
 
-    /** Only an admin may ask for these. */
+    /** The acts that only an admin may ask for. */
     sealed interface OfAdmin extends Act {}
 
     /**
@@ -24,85 +24,85 @@ public sealed interface Act {
     record Promote(String group, String member, boolean acceptDataLoss, String by, String reason) implements Act {}
 
     /**
-     * Move the primary of a group that is well.
+     * Move the primary of a healthy group.
      *
-     * @param member who takes over; null for the best
-     * @param onEpoch refuse it unless the group is at this epoch; 0 for any
-     * @param atWallMillis when; 0 for now
+     * @param member the member that takes over; null for the best candidate
+     * @param onEpoch refuse the switch unless the group is at this epoch; 0 for any
+     * @param atWallMillis the time of the switch; 0 for now
      */
     record Switchover(String group, @Nullable String member, long onEpoch, long atWallMillis, String by, String reason)
             implements Act {}
 
-    /** Don't make the switch that is scheduled. */
+    /** Cancel the scheduled switch. */
     record CancelSwitchover(String group, String by, String reason) implements Act {}
 
     /**
      * Replace the primary now, as if it were lost.
      *
-     * @param member who takes over; null for the best
+     * @param member the member that takes over; null for the best candidate
      * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
-     * @param onEpoch refuse it unless the group is at this epoch; 0 for any
+     * @param onEpoch refuse the failover unless the group is at this epoch; 0 for any
      */
     record Failover(
             String group, @Nullable String member, boolean acceptDataLoss, long onEpoch, String by, String reason)
             implements Act {}
 
-    /** Let another member take over from this one. */
+    /** Let another member take over from this member. */
     record Demote(String group, String member, String by, String reason) implements Act {}
 
     /** Prove that the group can switch, by a planned switch. */
     record Drill(String group, String by, String reason) implements Act {}
 
-    /** The same by killing the primary's server. */
+    /** Prove that the group can switch, by killing the primary's server. */
     record DrillKill(String group, String by, String reason) implements Act {}
 
     /** Take a replica out of service. */
     record Fence(String group, String member, String by, String reason) implements Act {}
 
-    /** End that. */
+    /** Put a fenced replica back into service. */
     record Unfence(String group, String member, String by, String reason) implements Act {}
 
     /**
      * Replace a member's data by a copy.
      *
-     * @param donor whose copy; null for the best
+     * @param donor the member to copy from; null for the best
      */
     record Rebuild(String group, String member, @Nullable String donor, String by, String reason) implements Act {}
 
-    /** Say that the failovers of a group are known. */
+    /** Acknowledge the failovers of a group. */
     record Ack(String group, String by, String reason) implements Act {}
 
     /**
      * Stop everything automatic: for a group, a data centre, or the whole fleet where neither is given.
      *
-     * @param forMillis for how long at the most; 0 until somebody ends it
+     * @param forMillis the longest duration of the pause; 0 until somebody ends it
      */
     record Pause(@Nullable String group, @Nullable SiteChange site, long forMillis, String by, String reason)
             implements Act {}
 
-    /** End such a pause. */
+    /** End the pause of a group, a data centre, or the whole fleet. */
     record Resume(@Nullable String group, @Nullable SiteChange site, String by, String reason) implements Act {}
 
     /**
-     * Begin to work on a replica.
+     * Begin a downtime, to work on a replica.
      *
-     * @param forMillis for how long at the most
+     * @param forMillis the longest duration of the downtime
      */
     record StartDowntime(String group, String member, long forMillis, String by, String reason) implements Act {}
 
-    /** Have done so. */
+    /** End a replica's downtime. */
     record EndDowntime(String group, String member, String by, String reason) implements Act {}
 
     /** Move the primaries of a data centre elsewhere. */
     record Evacuate(SiteChange site, String by, String reason) implements Act {}
 
-    /** Move no further group, whichever way. */
+    /** Stop an evacuation or a return: move no further group. */
     record StopEvacuation(SiteChange site, String by, String reason) implements Act {}
 
-    /** Move the primaries back. */
+    /** Move the primaries back to an evacuated data centre. */
     record Return(SiteChange site, String by, String reason) implements Act {}
 
-    /** Leave them where they are. */
+    /** End an evacuation, and leave the primaries where they are. */
     record EndEvacuation(SiteChange site, String by, String reason) implements Act {}
 
     /**
@@ -112,7 +112,7 @@ public sealed interface Act {
      */
     record RepairDns(@Nullable String group, String by, String reason) implements Act {}
 
-    /** About one endpoint, which is the {@code member} of a group of endpoints. */
+    /** An act on one endpoint, which is the {@code member} of a group of endpoints. */
     sealed interface OfEndpoint extends Act {
         /** The group of endpoints. */
         String group();
@@ -124,28 +124,28 @@ public sealed interface Act {
     /** Send no clients to an endpoint. */
     record DrainEndpoint(String group, String member, String by, String reason) implements OfEndpoint {}
 
-    /** End that. */
+    /** End the draining of an endpoint. */
     record UndrainEndpoint(String group, String member, String by, String reason) implements OfEndpoint {}
 
     /** Leave an endpoint in or out, as it is now, whatever the checks find. */
     record HoldEndpoint(String group, String member, String by, String reason) implements OfEndpoint {}
 
-    /** Take it in, and leave it in. */
+    /** Take an endpoint in, and leave it in. */
     record HoldEndpointIn(String group, String member, String by, String reason) implements OfEndpoint {}
 
-    /** Take it out, and leave it out. */
+    /** Take an endpoint out, and leave it out. */
     record HoldEndpointOut(String group, String member, String by, String reason) implements OfEndpoint {}
 
-    /** End each of these three. */
+    /** End any of the three kinds of hold on an endpoint. */
     record ReleaseEndpoint(String group, String member, String by, String reason) implements OfEndpoint {}
 
-    /** Change what a group promises. */
+    /** Change a group's policy. */
     record SetPolicy(String group, PolicyChange policy, String by, String reason) implements OfAdmin {}
 
     /**
      * Announce a group whose agents are still to report.
      *
-     * @param policy what is to differ from what such groups are promised; null for nothing
+     * @param policy the differences from the default policy of such groups; null for none
      */
     record ExpectGroup(
             String group, ExpectedGroup expected, @Nullable PolicyChange policy, String by, String reason)
@@ -166,25 +166,25 @@ public sealed interface Act {
     /** Set the DNS records of a name and type. */
     record SetRecords(RecordsChange records, String by, String reason) implements OfAdmin {}
 
-    /** Remove them. */
+    /** Remove the DNS records of a name and type. */
     record RemoveRecords(RecordsChange records, String by, String reason) implements OfAdmin {}
 
     /** Set a group of endpoints. */
     record SetEndpoints(String group, EndpointsChange endpoints, String by, String reason) implements OfAdmin {}
 
-    /** Remove it. */
+    /** Remove a group of endpoints. */
     record RemoveEndpoints(String group, String by, String reason) implements OfAdmin {}
 
-    /** About one master, whose Raft address is the {@code member}. */
+    /** An act on one master, whose Raft address is the {@code member}. */
     sealed interface OfMaster extends OfAdmin {
-        /** {@code HOST:PORT}. */
+        /** The master's Raft address, {@code HOST:PORT}. */
         String member();
     }
 
     /** Let a master join the quorum. */
     record AddMaster(String member, String by, String reason) implements OfMaster {}
 
-    /** Let a master leave it. */
+    /** Let a master leave the quorum. */
     record RemoveMaster(String member, String by, String reason) implements OfMaster {}
 
     /** Let this master lead. */

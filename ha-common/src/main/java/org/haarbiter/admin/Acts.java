@@ -20,8 +20,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acts as JSON: an object with the components of an {@link Act}, and as {@code action} its word, the record's name in small letters with
- * hyphens. What is null, false, 0 or an empty text may be left out, and may also be said of what the act doesn't know. Stateless.
+ * Reads and writes acts as JSON. The object has the components of an {@link Act}, and the act's word as {@code action}. The word is
+ * the record's name in lower case with hyphens. A field that is null, false, 0 or an empty text may be left out. Such a field is
+ * also accepted if the act doesn't know it. Stateless.
  */
 public final class Acts {
     /** The field with the act's word. */
@@ -37,7 +38,7 @@ public final class Acts {
         return KINDS;
     }
 
-    /** What an act is called. */
+    /** The word that names an act. */
     public static String word(Act act) {
         return word(act.getClass());
     }
@@ -63,7 +64,7 @@ public final class Acts {
         }
     }
 
-    /** As masters read it, those of earlier versions too: they refuse what they don't know. */
+    /** The JSON of an act, in a form that masters of earlier versions read too: masters refuse fields that they don't know. */
     public static ObjectNode write(Act act) {
         ObjectMapper mapper = new ObjectMapper().setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
         ObjectNode written = mapper.createObjectNode().put(ACTION, word(act));
@@ -84,7 +85,7 @@ public final class Acts {
     }
 
     /**
-     * Which act a request asks for; the rest isn't looked at.
+     * The kind of act that a request asks for. The rest of the request isn't checked.
      *
      * @throws IllegalArgumentException with what is wrong
      */
@@ -135,7 +136,11 @@ public final class Acts {
         return type.isAnnotationPresent(Nullable.class);
     }
 
-    /** @param path what stands before the names of its fields */
+    /**
+     * Reads a record from a JSON object.
+     *
+     * @param path the prefix of its field names in messages
+     */
     private static Object record(Class<?> type, String word, String path, JsonNode json) {
         if (!json.isObject()) {
             throw new IllegalArgumentException(path.replaceFirst(": $", "") + ": must be a JSON object");
@@ -190,7 +195,11 @@ public final class Acts {
         return value;
     }
 
-    /** @param verbatim texts are taken as they are */
+    /**
+     * Reads one value from JSON.
+     *
+     * @param verbatim true if texts are taken as they are, not stripped
+     */
     private static Object value(Type type, String word, String field, JsonNode json, boolean verbatim) {
         if (type instanceof ParameterizedType generic) {
             Type[] of = generic.getActualTypeArguments();
@@ -258,7 +267,7 @@ public final class Acts {
         return values;
     }
 
-    /** It goes back to whoever sent it, and perhaps into a log. */
+    /** Shortens a text for a message, which goes back to the sender and perhaps into a log. */
     private static String shown(String text) {
         return text.length() > 100 ? text.substring(0, 100) + "..." : text;
     }

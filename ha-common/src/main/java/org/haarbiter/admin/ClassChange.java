@@ -7,9 +7,9 @@ import java.util.List;
  *
  * @param name the class, and its name in the DNS, relative to the zone
  * @param follows {@code primary}, {@code replicas} or {@code members}; empty for {@code remove-class}
- * @param pins with {@code members}: which; empty otherwise
- * @param fallBack with {@code members}: where the name leads while none of them is well, {@code none}, {@code replicas} or
- *     {@code any} (replicas, and where none is healthy the primary); empty for {@code none}
+ * @param pins with {@code members}: the pinned members; empty otherwise
+ * @param fallBack with {@code members}: where the name leads while no pinned member is healthy. One of {@code none},
+ *     {@code replicas} or {@code any} (replicas, and where none is healthy the primary); empty for {@code none}
  */
 public record ClassChange(String name, String follows, List<String> pins, String fallBack) {
     /** Copies the list. */

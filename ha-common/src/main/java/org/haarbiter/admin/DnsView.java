@@ -6,9 +6,9 @@ import java.util.List;
  * The DNS that the masters keep. {@code GET /v1/dns}.
  *
  * @param zone the zone; empty where the masters keep none
- * @param kept by what, and where, for people; empty where there is no zone
- * @param groups the names of each group, in the order of the groups' names; of one only where that was asked for
- * @param records what people have put into the zone; empty where one group was asked for
+ * @param kept what keeps the zone, and where, as text for people; empty where there is no zone
+ * @param groups the DNS names of each group, sorted by group name; only one group's if one was asked for
+ * @param records the records that operators have put into the zone; empty where one group was asked for
  */
 public record DnsView(String zone, String kept, List<GroupNames> groups, List<Records> records) {
     /** Copies the lists. */
@@ -30,9 +30,9 @@ public record DnsView(String zone, String kept, List<GroupNames> groups, List<Re
      *
      * @param name relative to the zone
      * @param type such as {@code A}
-     * @param region for whose clients; empty for those of every region that has none of its own
-     * @param ttlSeconds for how long resolvers may keep them
-     * @param values what they hold, in the form of a zone file
+     * @param region the region whose clients get these records; empty for every region that has no records of its own
+     * @param ttlSeconds how long resolvers may keep the records
+     * @param values the records' data, in the form of a zone file
      */
     public record Records(String name, String type, String region, int ttlSeconds, List<String> values) {
         /** Copies the list. */

@@ -8,10 +8,10 @@ import java.util.TreeMap;
 /**
  * A group of endpoints. {@code GET /v1/endpoints/NAME}.
  *
- * @param name its own, and its name in the DNS, relative to the zone
- * @param settings what a person has set
+ * @param name the group's name, which is also its name in the DNS, relative to the zone
+ * @param settings the settings that an operator has made
  * @param endpoints in the order of their names
- * @param shares by region (empty name: clients of no region) and endpoint, its part of that region's traffic in thousandths
+ * @param shares each endpoint's part of a region's traffic in thousandths, by region (empty name: clients of no region) and endpoint
  * @param problems sentences, each with what to do; empty while all is well
  */
 public record EndpointGroupView(
@@ -32,17 +32,17 @@ public record EndpointGroupView(
      * One endpoint.
      *
      * @param name its name in the group
-     * @param address where it is
-     * @param site where it stands; empty where that isn't told
-     * @param health what a quorum of masters found: "healthy", "unhealthy" or "unchecked"
-     * @param sinceMillis since when, on the then leader's wall clock
-     * @param why what the masters said then
-     * @param served whether clients may be sent to it
-     * @param byHand {@code drained}, {@code held in} or {@code held out}; empty where nobody has ordered anything
-     * @param by who has; empty where nobody
-     * @param reason why; empty where nobody
-     * @param sharePerMille its part of all traffic, in thousandths
-     * @param findings what each master finds now; empty where a follower is asked
+     * @param address its address
+     * @param site its data centre; empty if none is given
+     * @param health the verdict of a quorum of masters: "healthy", "unhealthy" or "unchecked"
+     * @param sinceMillis the time of that verdict, on the then leader's wall clock
+     * @param why what the masters said at that time
+     * @param served whether clients may be sent to the endpoint
+     * @param byHand the manual order: {@code drained}, {@code held in} or {@code held out}; empty if there is none
+     * @param by the operator who gave that order; empty if there is none
+     * @param reason the reason for that order; empty if there is none
+     * @param sharePerMille the endpoint's part of all traffic, in thousandths
+     * @param findings each master's present finding; empty where a follower is asked
      */
     public record EndpointView(
             String name,
@@ -64,11 +64,11 @@ public record EndpointGroupView(
     }
 
     /**
-     * What one master finds.
+     * One master's finding about an endpoint.
      *
-     * @param master its name
+     * @param master the master's name
      * @param says "healthy", "unhealthy" or "unknown"
-     * @param detail what its last check met; empty where it says nothing
+     * @param detail the result of the master's last check; empty if it reports none
      */
     public record Finding(String master, String says, String detail) {}
 }

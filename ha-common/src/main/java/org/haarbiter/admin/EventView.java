@@ -10,9 +10,9 @@ import java.util.TreeMap;
  * @param index the entry's index in the Raft log
  * @param wallMillis the leader's wall clock when it proposed the entry
  * @param group the group; empty for the whole fleet
- * @param epoch the group's epoch after it
+ * @param epoch the group's epoch after the entry
  * @param kind e.g. {@code switch-started}
- * @param by the rule or the person
+ * @param by the rule or the operator
  * @param text what happened and why
  * @param details evidence, positions and times by name; times end in {@code _micros}
  */

@@ -11,7 +11,7 @@ import java.util.List;
  */
 public record ExpectedGroup(String engine, String positionKind, List<String> members) {
 
-    /** So many servers a group can be announced with. */
+    /** The most servers that a group can be announced with. */
     public static final int MOST_MEMBERS = 64;
 
     /** Copies the list. */

@@ -3,15 +3,15 @@ package org.haarbiter.admin;
 import java.util.List;
 
 /**
- * What a person announced of a group that isn't adopted yet.
+ * An operator's announcement of a group that isn't adopted yet.
  *
- * @param engine what its agents must say
- * @param durability what it will promise, with its limits
+ * @param engine the engine that the group's agents must report
+ * @param durability the durability that the group will promise, with its limits
  * @param members the addresses of all its servers
- * @param awaited those of them that no agent speaks for now; adoption waits for them
- * @param by who announced it
- * @param reason why
- * @param sinceMillis when, on the leader's wall clock then; ms since 1970
+ * @param awaited the addresses that no agent speaks for now; adoption waits for them
+ * @param by the operator who announced the group
+ * @param reason the reason for the announcement
+ * @param sinceMillis the time of the announcement, on the leader's wall clock then; ms since 1970
  */
 public record ExpectedView(
         String engine,

@@ -1,11 +1,11 @@
 package org.haarbiter.admin;
 
 /**
- * What the leader wants a member to be.
+ * The goal that the leader has for a member.
  *
  * @param role {@code observe}, {@code primary}, {@code replica}, {@code sealed}, {@code fenced} or {@code drained}
- * @param epoch the epoch of the wish
- * @param source whom it shall follow; empty where nobody
+ * @param epoch the epoch of the goal
+ * @param source the server that the member shall follow; empty for none
  * @param upTo the position a primary must have applied before it opens; empty for none
  * @param reason the sentence an operator reads
  */

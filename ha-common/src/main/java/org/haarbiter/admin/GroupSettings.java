@@ -4,9 +4,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What people settle of a group. Of a group as it is, nothing is null; of a group as it is wanted, null is what stays as it is.
+ * The settings that operators make for a group. In a group's present settings nothing is null; in wanted settings null means
+ * unchanged.
  *
- * @param policy what is promised of its writes, and when it switches among many
+ * @param policy what the group promises of its writes, and its turn when many groups switch
  * @param classes all its traffic classes, by name
  */
 public record GroupSettings(PolicyChange policy, @Nullable List<ClassChange> classes) {

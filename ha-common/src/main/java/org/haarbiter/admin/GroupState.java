@@ -1,16 +1,16 @@
 package org.haarbiter.admin;
 
-/** How a group is, in one word; in the order of what an operator should look at first. */
+/** A group's state in one word. The constants are in the order in which an operator should look at them. */
 public enum GroupState {
-    /** Nobody takes writes, and no switch is getting anywhere. */
+    /** No member takes writes, and no switch is making progress. */
     DOWN("down"),
     /** A switch is under way. */
     SWITCHING("switching"),
-    /** It takes writes, and something is wrong with it. */
+    /** The group takes writes, but has a problem. */
     DEGRADED("degraded"),
-    /** The arbiter watches it and does nothing: it isn't clear which member is the primary. */
+    /** The arbiter watches the group and does nothing: it isn't clear which member is the primary. */
     NOT_ADOPTED("not-adopted"),
-    /** It takes writes, and a person has stopped everything automatic. */
+    /** The group takes writes, and an operator has stopped everything automatic. */
     PAUSED("paused"),
     /** All is well. */
     OK("ok");
@@ -21,7 +21,7 @@ public enum GroupState {
         this.word = word;
     }
 
-    /** As the API says it. */
+    /** The state's word in the API. */
     public String word() {
         return word;
     }

@@ -9,15 +9,15 @@ import org.jspecify.annotations.Nullable;
  * @param name the group
  * @param engine {@code mysql}, {@code mariadb} ...; empty while nothing is known
  * @param state the word of a {@link GroupState}
- * @param primary the member that takes writes, or is to; empty while it isn't adopted
- * @param primaryAddress where clients reach it; empty while it isn't adopted
- * @param site where that is; empty while it isn't adopted
- * @param epoch the fencing number; 0 while it isn't adopted
- * @param members how many are known, or were announced
- * @param healthyMembers how many of them are heard of, run, and do what they are for
- * @param maxLagMillis how far the last of the replicas is behind; -1 where unknown
+ * @param primary the member that takes writes, or is to; empty while the group isn't adopted
+ * @param primaryAddress where clients reach the primary; empty while the group isn't adopted
+ * @param site the primary's data centre; empty while the group isn't adopted
+ * @param epoch the fencing number; 0 while the group isn't adopted
+ * @param members the number of members that are known, or were announced
+ * @param healthyMembers the number of members that are heard, run, and do what their role asks
+ * @param maxLagMillis the largest lag among the replicas; -1 where unknown
  * @param names {@code served}, {@code pending} or {@code none}: whether DNS shows the primary
- * @param awaited while it isn't adopted: addresses of servers that a person announced and that no agent speaks for yet
+ * @param awaited while the group isn't adopted: addresses of servers that an operator announced and that no agent speaks for yet
  * @param problems sentences, the worst first, each with what to do
  * @param scheduled the planned switch that is to come; null for none
  */

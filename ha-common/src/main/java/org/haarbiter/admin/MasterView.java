@@ -1,9 +1,9 @@
 package org.haarbiter.admin;
 
 /**
- * One master, as the one that answered sees it.
+ * One master, as the answering master sees it.
  *
- * @param name from the settings; its Raft address where the settings don't name it
+ * @param name its name in the settings; its Raft address where the settings don't name it
  * @param raft where other masters reach it
  * @param agents where agents reach it; empty where unknown
  * @param admin where this API is reached; empty where unknown

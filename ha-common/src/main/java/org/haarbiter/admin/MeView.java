@@ -1,9 +1,9 @@
 package org.haarbiter.admin;
 
 /**
- * Who asks. {@code GET /v1/me}.
+ * The caller's identity. {@code GET /v1/me}.
  *
- * @param name as a certificate or a token proves it; empty where nobody has to prove it
+ * @param name the name that a certificate or a token proves; empty if no proof is required
  * @param role {@code viewer}, {@code operator} or {@code admin}
  */
 public record MeView(String name, String role) {}

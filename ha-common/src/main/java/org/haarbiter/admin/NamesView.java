@@ -6,10 +6,10 @@ import java.util.List;
  * A group's DNS names.
  *
  * @param state {@code served} (every authoritative server shows the present epoch), {@code pending} or {@code none} (the
- *     arbiter keeps no DNS for it)
- * @param epoch at which the names are wanted; 0 where nothing is
+ *     arbiter keeps no DNS for the group)
+ * @param epoch the epoch at which the names are wanted; 0 if none are wanted
  * @param publishedEpoch the newest epoch that every server was read back with
- * @param detail a sentence while they are pending: what stands in the way, and what to do
+ * @param detail a sentence while the names are pending: what stands in the way, and what to do
  * @param wanted the names and their addresses
  * @param servers what each authoritative server says
  */
@@ -22,7 +22,7 @@ public record NamesView(
         servers = List.copyOf(servers);
     }
 
-    /** No DNS is kept, or nothing is known of it. */
+    /** The view for a group whose DNS isn't kept, or isn't known. */
     public static NamesView none() {
         return new NamesView("none", 0, 0, "", List.of(), List.of());
     }
@@ -31,9 +31,9 @@ public record NamesView(
      * One name.
      *
      * @param name relative to the zone
-     * @param addresses what it shall hold; empty where it must not exist
-     * @param ttlSeconds for how long resolvers may keep it
-     * @param rule of a traffic class, which members the name leads to, as a sentence; empty for the group's own names
+     * @param addresses the addresses that the name shall hold; empty if the name must not exist
+     * @param ttlSeconds how long resolvers may keep the name
+     * @param rule for a traffic class, which members the name leads to, as a sentence; empty for the group's own names
      */
     public record Name(String name, List<String> addresses, int ttlSeconds, String rule) {
         /** Copies the list. */
@@ -58,11 +58,11 @@ public record NamesView(
     }
 
     /**
-     * What a server serves under a name beside what it should.
+     * The difference between what a DNS server serves under a name and what it should serve.
      *
      * @param name relative to the zone
-     * @param wanted for people; {@code none} where there must be nothing
-     * @param served likewise
+     * @param wanted the wanted records, as text for people; {@code none} where there must be nothing
+     * @param served the served records, in the same form
      */
     public record Difference(String name, String wanted, String served) {}
 }

@@ -3,21 +3,22 @@ package org.haarbiter.admin;
 import java.util.List;
 
 /**
- * What a switch of a group would do now, with nothing done. {@code GET /v1/groups/NAME/plan}.
+ * The plan of a switch: what it would do to a group now. Nothing is carried out. {@code GET /v1/groups/NAME/plan}.
  *
  * @param group the group
  * @param kind {@code switchover}, where the primary is drained first, or {@code failover}, where it is replaced as if it were lost
- * @param epoch the group's at this moment; a plan is carried out at this one only
- * @param primary who takes writes
- * @param to who would take over; empty where nobody would
+ * @param epoch the group's present epoch; a plan is carried out at this epoch only
+ * @param primary the member that takes writes
+ * @param to the member that would take over; empty if none would
  * @param accepted whether the switch would begin
  * @param sentence what the arbiter would answer to the command
  * @param candidates all other members, the best first
  * @param loss what would be lost, as a sentence
  * @param names the DNS names that would lead elsewhere once all is done
- * @param expectedMillis for how long nobody would take writes, by the group's former switches of this kind; -1 where there was none
- * @param expectation the same as a sentence
- * @param wallMillis when it was made
+ * @param expectedMillis how long no member would take writes, judged by the group's former switches of this kind; -1 if there
+ *     was none
+ * @param expectation that duration as a sentence
+ * @param wallMillis when the plan was made
  */
 public record PlanView(
         String group,
@@ -40,12 +41,12 @@ public record PlanView(
     }
 
     /**
-     * Somebody who could take over.
+     * A member that might take over.
      *
-     * @param able whether this one could now
-     * @param electable whether it may be chosen by itself; others must be named
-     * @param lacks how much the primary was heard to have that this one lacks, in the group's unit; -1 where that isn't known
-     * @param refusal why it can't; empty where it can
+     * @param able whether the member could take over now
+     * @param electable whether the member may be chosen automatically; other members must be named
+     * @param lacks how much the member lacks of what the primary was heard to have, in the group's unit; -1 where that isn't known
+     * @param refusal why the member can't take over; empty if it can
      */
     public record Candidate(
             String member, String site, String address, boolean able, boolean electable, long lacks, String refusal) {}

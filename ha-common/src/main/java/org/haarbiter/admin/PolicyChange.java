@@ -3,10 +3,10 @@ package org.haarbiter.admin;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What of a group's policy is to change; null for what stays.
+ * The changes to a group's policy. A null component stays unchanged.
  *
  * @param durability {@code lossless}, {@code bounded} or {@code available}
- * @param maxLagMillis with {@code bounded}: how much time's writes a candidate may lack, in ms; 0 for any
+ * @param maxLagMillis with {@code bounded}: the time span of writes that a candidate may lack, in ms; 0 for any
  * @param maxLagTransactions with {@code bounded}: how many transactions a candidate may lack; 0 for any
  * @param onNoAcknowledger {@code wait} or {@code degrade}
  * @param priority which groups switch first when many must: 1 before all others to 9 after them

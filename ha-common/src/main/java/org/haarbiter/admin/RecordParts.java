@@ -8,7 +8,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What readers of the API's JSON need to know of its records, at both ends. Stateless. */
+/** Facts about the API's records that the JSON readers at both ends need. Stateless. */
 public final class RecordParts {
     private RecordParts() {}
 
@@ -23,7 +23,7 @@ public final class RecordParts {
         }
     }
 
-    /** What a component is that isn't given: 0, false or empty; null where there is no such value. */
+    /** The value of a component that isn't given: 0, false or empty; null if its type has no such value. */
     public static @Nullable Object absent(Class<?> type) {
         if (type == boolean.class) {
             return false;

@@ -7,9 +7,9 @@ import java.util.List;
  *
  * @param name relative to the zone
  * @param type {@code A}, {@code AAAA}, {@code CNAME}, {@code SRV} or {@code TXT}
- * @param region for whose clients they are; empty for those of every region that has none of its own
- * @param ttlSeconds for how long resolvers may keep them, 0 to 86400; 0 for {@code remove-records}
- * @param values what they hold, in the form of a zone file; empty for {@code remove-records}
+ * @param region the region whose clients get these records; empty for every region that has no records of its own
+ * @param ttlSeconds how long resolvers may keep the records, 0 to 86400; 0 for {@code remove-records}
+ * @param values the records' data, in the form of a zone file; empty for {@code remove-records}
  */
 public record RecordsChange(String name, String type, String region, int ttlSeconds, List<String> values) {
     /** Copies the list. */

@@ -3,18 +3,18 @@ package org.haarbiter.admin;
 import java.util.List;
 
 /**
- * How available groups were for writes. {@code GET /v1/report?since=WALL_MILLIS&group=NAME&site=NAME}. It counts what the switch log
- * has: the time without a primary from when a failure was noticed until the next one took writes, and how long planned switches kept
- * writes waiting.
+ * The write availability of groups. {@code GET /v1/report?since=WALL_MILLIS&group=NAME&site=NAME}. The report counts two times from
+ * the switch log. One runs from when a failure was noticed until the next primary took writes. The other is how long planned
+ * switches kept writes waiting.
  *
  * @param cluster the arbiter's identity
- * @param answeredBy the master whose switch log it is made of
- * @param fromMillis wall clock of the beginning: what was asked for, or since when that master's switch log knows, if that is later
+ * @param answeredBy the master from whose switch log the report is made
+ * @param fromMillis wall clock of the beginning: the requested time, or the beginning of that master's switch log if that is later
  * @param toMillis wall clock of the end
  * @param groups by name
- * @param sites by name: the groups' time while their primary was there
+ * @param sites by name; a site counts the time during which a group's primary was there
  * @param outages the newest first, at most 1,000
- * @param phases of switches, by name
+ * @param phases the phases of switches, by name
  */
 public record ReportView(
         String cluster,
@@ -37,11 +37,11 @@ public record ReportView(
      * One group or site.
      *
      * @param availability the share of the time in which writes were taken, 0 to 1
-     * @param observedMillis the time that counts; of a site the sum of its groups'
+     * @param observedMillis the time that counts; for a site, the sum over its groups
      * @param downMillis the time without writes
-     * @param failures outages that nobody had planned
-     * @param planned planned switches, and those that were given up
-     * @param longestMillis of a single outage
+     * @param failures the number of unplanned outages
+     * @param planned the number of planned switches, and of switches that were given up
+     * @param longestMillis the duration of the longest single outage
      */
     public record Line(
             String name,
@@ -55,16 +55,16 @@ public record ReportView(
     /**
      * A time without writes.
      *
-     * @param epoch of the switch that began with it; where that one failed another has ended it
+     * @param epoch the epoch of the switch that began with the outage; if that switch failed, another one ended the outage
      * @param site where the primary was
-     * @param planned a person wanted the switch, of a primary that was well
+     * @param planned true if an operator wanted the switch, and the primary was healthy
      * @param from the primary before
-     * @param to the one after; empty while there is none
-     * @param startMillis wall clock
-     * @param durationMillis up to now where it isn't over
+     * @param to the primary after; empty while there is none
+     * @param startMillis the beginning, by the wall clock
+     * @param durationMillis the duration; up to now if the outage isn't over
      * @param over writes are taken again
-     * @param by the rule or the person
-     * @param cause as a sentence
+     * @param by the rule or the operator
+     * @param cause the cause, as a sentence
      */
     public record Outage(
             String group,
@@ -80,9 +80,9 @@ public record ReportView(
             String cause) {}
 
     /**
-     * A part of switches, as leaders measured it.
+     * A phase of switches, as leaders measured it.
      *
-     * @param count in how many switches
+     * @param count the number of switches in which it was measured
      */
     public record Phase(String name, int count, double medianMillis, double longestMillis) {}
 }

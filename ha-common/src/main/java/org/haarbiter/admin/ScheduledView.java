@@ -3,9 +3,9 @@ package org.haarbiter.admin;
 /**
  * A planned switch that is to come.
  *
- * @param to who is to take over; empty for the best then
- * @param atWallMillis when, by the wall clock of whoever leads then
- * @param by who wants it
- * @param reason why
+ * @param to the member that is to take over; empty for the best candidate at that time
+ * @param atWallMillis the time of the switch, by the wall clock of the master that leads then
+ * @param by the operator who wants the switch
+ * @param reason the reason for the switch
  */
 public record ScheduledView(String to, long atWallMillis, String by, String reason) {}

@@ -1,7 +1,7 @@
 package org.haarbiter.admin;
 
 /**
- * What is to become of a data centre as a whole.
+ * A change to a data centre as a whole.
  *
  * @param name the data centre, as the agents' settings call it
  * @param parallel for {@code evacuate} and {@code return}: how many groups may be on the move at the same time; 0 otherwise

@@ -12,11 +12,11 @@ import org.jspecify.annotations.Nullable;
  * @param term the Raft term
  * @param appliedIndex how far the answering master has applied the log
  * @param masters every voting member
- * @param pause of the whole fleet; null where none
- * @param wallMillis when this was so, by the answering master's clock
+ * @param pause the pause of the whole fleet; null if there is none
+ * @param wallMillis the time of this view, by the answering master's clock
  * @param groups by name
- * @param sites those in which members of adopted groups are, in the order of their names
- * @param problems of the masters and of the fleet as a whole; a group's own are with the group
+ * @param sites the data centres that have members of adopted groups, in the order of their names
+ * @param problems the problems of the masters and of the fleet as a whole; a group's own are listed with the group
  */
 public record StatusView(
         String cluster,

@@ -5,7 +5,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/** A record of which every component must be given: none has a value that could be meant by saying nothing. */
+/** Marks a record whose components must all be given: none of them has a sensible default. */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.TYPE)
 @interface Whole {}

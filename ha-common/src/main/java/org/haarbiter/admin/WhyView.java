@@ -32,28 +32,28 @@ public record WhyView(
         rules = List.copyOf(rules);
     }
 
-    /** The same with what the switch log says. */
+    /** A copy with the proof that the switch log gives. */
     public WhyView withProved(@Nullable Proof proof) {
         return new WhyView(group, state, summary, protections, figures, problems, proof, rules);
     }
 
     /**
-     * A switch that came to its end.
+     * A completed switch.
      *
      * @param kind as in {@link SwitchView}
-     * @param wallMillis when it began
-     * @param durationMillis until the new primary took writes
+     * @param wallMillis when the switch began
+     * @param durationMillis the time until the new primary took writes
      */
     public record Proof(
             long epoch, String kind, String from, String to, String by, long wallMillis, long durationMillis) {}
 
     /**
-     * What one rule says.
+     * One rule's verdict.
      *
-     * @param rule its name
+     * @param rule the rule's name
      * @param does what the rule is for
      * @param outcome {@code acts}, {@code holds}, {@code passes} or {@code not asked}
-     * @param sentence the evidence, or what stopped it
+     * @param sentence the evidence, or what stopped the rule
      */
     public record RuleView(String rule, String does, String outcome, String sentence) {}
 }

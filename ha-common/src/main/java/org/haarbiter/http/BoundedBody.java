@@ -20,7 +20,7 @@ public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
     private final CompletableFuture<byte[]> body = new CompletableFuture<>();
     private volatile Flow.@Nullable Subscription subscription;
 
-    /** For one answer. */
+    /** Creates the body of one answer. */
     public BoundedBody(int mostBytes) {
         this.mostBytes = mostBytes;
     }
@@ -34,7 +34,7 @@ public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
         }
     }
 
-    /** The whole answer must have come by then, too: a request's own limit ends where the answer begins. */
+    /** Sets a time limit for the whole answer. A request's own limit ends when the answer begins. */
     BoundedBody within(Duration limit) {
         CompletableFuture<byte[]> unused = body.orTimeout(limit.toNanos(), TimeUnit.NANOSECONDS)
                 .whenComplete((all, failure) -> {

@@ -6,8 +6,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the {@code Host} of a request says of who asks. A web page may let its own name lead to an address here, and read what a port says to whoever
- * reaches it. An address, {@code localhost}, or a name that is known here it can't take for itself.
+ * Checks the {@code Host} header of a request. A web page may point its own name at a local address, and then read what a port
+ * tells anybody who reaches it. A web page can't take over an IP address, {@code localhost}, or a name that is known here.
  */
 public final class HostHeader {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|\\[[0-9a-f:.%a-z]+]");
@@ -15,10 +15,10 @@ public final class HostHeader {
     private HostHeader() {}
 
     /**
-     * The host that the request names, unless it may be one that a web page has taken for itself.
+     * The host that the request names, if it may be a name that a web page controls.
      *
-     * @param header as sent, with or without a port; null where the request has none, as those of browsers always have
-     * @param known names of hosts, in small letters
+     * @param header the header as sent, with or without a port; null if the request has none (browsers always send one)
+     * @param known the known host names, in lower case
      * @return null where the request is harmless
      */
     public static @Nullable String foreign(@Nullable String header, Collection<String> known) {

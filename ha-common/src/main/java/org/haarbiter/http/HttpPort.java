@@ -48,8 +48,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Speaks HTTP, or with TLS HTTPS. A thread that answers is taken for a whole request only: whoever is silent, or slow with a handshake
- * or a request, keeps none from others.
+ * A port that speaks HTTP, or HTTPS with TLS. Only a complete request takes an answering thread. So a client that is silent, or
+ * slow with its handshake or request, keeps no thread from others.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a write or close that fails ends the channel
 public final class HttpPort implements AutoCloseable {
@@ -61,24 +61,24 @@ public final class HttpPort implements AutoCloseable {
     private static final int LINE_BYTES = 8 << 10;
     private static final int BODY_BYTES = 64 << 10;
 
-    /** For a handshake, and again for the first request. */
+    /** The time limit for a handshake, and again for the first request. */
     private static final int REQUEST_MILLIS = 5_000;
 
     private static final int IDLE_MILLIS = 30_000;
 
-    /** Who isn't known gets so many answers by a connection: the files of the console, for one. */
+    /** The most answers that an unknown client gets on one connection, for example the files of the console. */
     private static final int MOST_ANSWERS = 20;
 
     private static final int STRANGERS_IDLE_MILLIS = 1_000;
 
-    /** An answer may take 10 s, and the way to a reader far away some more. */
+    /** The time limit for an answer: making it may take 10 s, and delivery to a distant reader some more. */
     private static final int ANSWER_MILLIS = 30_000;
 
     /**
      * A whole request.
      *
-     * @param session of the connection; null where it is plain
-     * @param known set once it is clear that somebody with a role asks: his connection may stay
+     * @param session the connection's TLS session; null if the connection is plain
+     * @param known set once the caller is known to have a role: its connection may then stay open
      */
     public record Request(
             String method,
@@ -90,9 +90,9 @@ public final class HttpPort implements AutoCloseable {
             AtomicBoolean known) {}
 
     /**
-     * What is answered.
+     * The reply to a request.
      *
-     * @param headers more than the usual ones, or other values for these
+     * @param headers additional headers, or other values for the usual ones
      */
     public record Reply(int status, String contentType, ByteString body, SortedMap<String, String> headers) {
         /** A text with the usual headers. */
@@ -100,7 +100,7 @@ public final class HttpPort implements AutoCloseable {
             this(status, contentType, ByteString.copyFromUtf8(body), new TreeMap<>());
         }
 
-        /** The same with this header, too. */
+        /** A copy with this header added. */
         public Reply with(CharSequence name, String value) {
             TreeMap<String, String> more = new TreeMap<>(headers);
             more.put(name.toString(), value);
@@ -119,11 +119,11 @@ public final class HttpPort implements AutoCloseable {
     /**
      * Listens at once.
      *
-     * @param name in the log, and in metrics
-     * @param address port 0 picks a free one, see {@link #port}
+     * @param name the port's name in the log and in metrics
+     * @param address the address to bind; port 0 picks a free one, see {@link #port}
      * @param tls null for plain text
-     * @param mostThreads so many answers are made at once, and as many requests wait for that; further ones are refused. 1 or more
-     * @param answering may wait
+     * @param mostThreads the most answers that are made at once, 1 or more. As many requests may wait; further ones are refused
+     * @param answering makes the replies; may block
      * @throws IOException where the address can't be bound
      */
     public HttpPort(
@@ -158,12 +158,12 @@ public final class HttpPort implements AutoCloseable {
         }
     }
 
-    /** The port it listens on. */
+    /** The number of the port that is bound. */
     public int port() {
         return ((InetSocketAddress) listening.localAddress()).getPort();
     }
 
-    /** What was refused, for metrics. */
+    /** The port's refusals, for metrics. */
     public PortLimits limits() {
         return entrance.limits();
     }
@@ -254,7 +254,11 @@ public final class HttpPort implements AutoCloseable {
             }
         }
 
-        /** @param last somebody unknown gets no further answer */
+        /**
+         * Answers one request.
+         *
+         * @param last true if an unknown client gets no further answer on this connection
+         */
         private void answer(ChannelHandlerContext context, Request request, boolean wantsToStay, boolean last) {
             Reply reply = answering.apply(request);
             boolean known = request.known().get();
@@ -330,7 +334,7 @@ public final class HttpPort implements AutoCloseable {
         return response;
     }
 
-    /** Stops listening, and cuts off what is being answered. */
+    /** Stops listening, and cuts off the answers that are under way. */
     @Override
     public void close() {
         listening.close().awaitUninterruptibly();

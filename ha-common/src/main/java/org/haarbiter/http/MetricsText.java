@@ -8,12 +8,12 @@ import java.io.UncheckedIOException;
 
 /** Metrics as Prometheus reads them. For any thread. */
 public final class MetricsText {
-    /** What an answer says that it is. */
+    /** The content type of an answer with metrics. */
     public static final String CONTENT_TYPE = TextFormat.CONTENT_TYPE_004;
 
     private MetricsText() {}
 
-    /** All that is registered, with its values of now. */
+    /** The text of all registered metrics, with their present values. */
     public static String of(CollectorRegistry registry) {
         StringWriter text = new StringWriter();
         try {

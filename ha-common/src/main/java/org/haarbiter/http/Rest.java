@@ -29,14 +29,17 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Speaks JSON over HTTP with nodes, over TLS where it was told who issues their certificates: these must name the address that is
- * connected to. Thread-safe; connections are kept open.
+ * A client that speaks JSON over HTTP with nodes. It uses TLS if it was given the authorities that issue the nodes' certificates.
+ * A certificate must name the address that is connected to. Thread-safe; connections are kept open.
  */
 public final class Rest {
-    /** An agent has a heap of 24 MB: one answer, and all that it becomes, must fit in there beside the rest. */
+    /** The longest answer. An agent has a heap of 24 MB: one answer, and all that is made from it, must fit there beside the rest. */
     static final int MOST_BYTES = 2 << 20;
 
-    /** A token may take 80 bytes of memory, however short it is in the answer: so many are read as the limit has times this. */
+    /**
+     * The byte limit divided by this number is the most JSON tokens that are read. A token may take 80 bytes of memory, however short
+     * it is in the answer.
+     */
     private static final int BYTES_FOR_TOKEN = 20;
 
     private static final int SENTENCE = 300;
@@ -47,14 +50,14 @@ public final class Rest {
     private final int mostBytes;
     private final ObjectMapper json;
 
-    /** Of each node that has answered over TLS, by its address. */
+    /** The certificate expiry of each node that has answered over TLS, by the node's address. */
     private final ConcurrentHashMap<String, Instant> certificateEnds;
 
     /**
-     * Speaks with no node yet.
+     * Creates a client; contacts no node yet.
      *
-     * @param user of basic authentication; null for none
-     * @param ca who may issue the nodes' certificates, in PEM; null for nodes that speak without TLS
+     * @param user the user for basic authentication; null for none
+     * @param ca the authorities that may issue the nodes' certificates, in PEM; null for nodes that speak without TLS
      * @throws org.haarbiter.settings.SettingsException where the certificates can't be used
      */
     public Rest(@Nullable String user, @Nullable String password, @Nullable Path ca) {
@@ -91,7 +94,7 @@ public final class Rest {
                 JsonFactory.builder().streamReadConstraints(limits).build());
     }
 
-    /** The same on the same connections, which takes shorter answers only: for nodes that needn't mean well. */
+    /** A client that shares these connections but takes only shorter answers: for nodes that may be hostile. */
     public Rest upTo(int bytes) {
         return new Rest(this, bytes);
     }
@@ -100,8 +103,8 @@ public final class Rest {
      * Sends a request and returns at once.
      *
      * @param body JSON; empty for none
-     * @param limit after which the request is given up, also where its answer has begun
-     * @return fails with {@link RestProblem}
+     * @param limit the time after which the request is given up, even if its answer has begun
+     * @return the future answer, which fails with {@link RestProblem}
      */
     public CompletableFuture<JsonNode> send(Endpoint node, String method, String path, String body, Duration limit) {
         long deadlineNanos = System.nanoTime() + limit.toNanos();
@@ -142,18 +145,18 @@ public final class Rest {
         }
     }
 
-    /** When the certificate ends that the node showed with its newest answer; null without TLS, and before the first. */
+    /** The expiry of the certificate that the node showed with its newest answer; null without TLS, and before the first answer. */
     public @Nullable Instant certificateEnd(Endpoint node) {
         return certificateEnds.get(node.toString());
     }
 
-    /** The same, and waits until the deadline. */
+    /** Sends a request, and waits for the answer until the deadline. */
     public JsonNode ask(Endpoint node, String method, String path, String body, long deadlineNanos) throws RestProblem {
         long left = Math.max(1_000_000, deadlineNanos - System.nanoTime());
         return await(send(node, method, path, body, Duration.ofNanos(left)), deadlineNanos, method + " " + path);
     }
 
-    /** The answer; where none has come by the deadline the request goes on. */
+    /** Waits for an answer. If none has come by the deadline, the request still goes on. */
     public static <T> T await(CompletableFuture<T> answer, long deadlineNanos, String what) throws RestProblem {
         try {
             return answer.get(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS);

@@ -1,13 +1,13 @@
 package org.haarbiter.http;
 
-/** Why there is no answer, or which error it is. */
+/** A failed request: the reason why there is no answer, or the error that was answered. */
 public final class RestProblem extends Exception {
     private static final long serialVersionUID = 1L;
 
     private final Kind kind;
     private final int status;
 
-    /** What is known of the request. */
+    /** The kind of failure: what is known of the request's fate. */
     public enum Kind {
         /** The node has answered with an error. */
         REFUSED,
@@ -25,12 +25,12 @@ public final class RestProblem extends Exception {
         this.status = status;
     }
 
-    /** An answer with an error. */
+    /** The problem for an answer with an error. */
     public static RestProblem refused(int status, String message) {
         return new RestProblem(Kind.REFUSED, status, message);
     }
 
-    /** Names what was waited for. */
+    /** The problem for a missing answer; its message names what was waited for. */
     public static RestProblem noAnswer(String what) {
         return new RestProblem(Kind.NO_ANSWER, 0, what);
     }
@@ -43,7 +43,7 @@ public final class RestProblem extends Exception {
         return new RestProblem(Kind.LOST, 0, why);
     }
 
-    /** What is known of the request. */
+    /** The kind of failure: what is known of the request's fate. */
     public Kind kind() {
         return kind;
     }

@@ -1,4 +1,4 @@
-/** What the project's small HTTP servers have in common, and its one HTTP client. */
+/** Code shared by the project's small HTTP servers, and its one HTTP client. */
 @NullMarked
 package org.haarbiter.http;
 

@@ -18,10 +18,10 @@ public final class AgentConnection {
     private final Channel channel;
     private final Newest<Supplier<LinkFrame>> answers = new Newest<>(Supplier::get);
 
-    /** Of up to a megabyte each, where somebody means harm. */
+    /** The most messages of one owner that may wait. An attacker's messages may take up to a megabyte each. */
     private static final int MOST_WAITING = 16;
 
-    /** By {@link #owner}, how many of his messages wait to be looked at, on whichever connection they came. */
+    /** The number of messages that wait to be processed, by {@link #owner}, on whichever connection they came. */
     private final Map<Object, Integer> waiting;
 
     private volatile CertificateNames names = CertificateNames.NONE;
@@ -39,7 +39,7 @@ public final class AgentConnection {
         this.waiting = waiting;
     }
 
-    /** Unique in the life of the server; grows. */
+    /** The connection's number. Numbers grow, and are unique in the life of the server. */
     public long id() {
         return id;
     }
@@ -57,7 +57,7 @@ public final class AgentConnection {
         send(() -> LinkWriter.frame(answer));
     }
 
-    /** As {@link #send(Answer)}. */
+    /** Sends an answer to a peer's request, as {@link #send(Answer)} does. */
     public void send(PeerAnswer answer) {
         send(() -> LinkWriter.frame(answer));
     }
@@ -68,14 +68,14 @@ public final class AgentConnection {
         }
     }
 
-    /** From now on it is taken only for whom its certificate names. On the event loop. */
+    /** Notes the proven certificate: from now on the connection speaks only for the member that it names. On the event loop. */
     void proven(CertificateNames owner, PeerRules how) {
         names = owner;
         rules = how;
     }
 
     /**
-     * On the event loop.
+     * Checks that the connection may speak for this member. On the event loop.
      *
      * @throws WireException where the certificate isn't that of this member's agent
      */
@@ -94,24 +94,24 @@ public final class AgentConnection {
     }
 
     /**
-     * Who is behind it, for limits: whoever comes back with the same certificate has used up what he had. Without TLS, where many agents
-     * may have one address and nothing is proved, each connection is somebody else.
+     * The identity by which limits are counted. An agent that reconnects with the same certificate gets no new allowance. Without TLS
+     * each connection is its own owner, since many agents may have one address and nothing is proved.
      */
     Object owner() {
         return rules == null ? remote : names;
     }
 
-    /** What its certificate names; nothing before that is proved, and without TLS. */
+    /** The names in the agent's certificate; none before the certificate is proved, and without TLS. */
     CertificateNames names() {
         return names;
     }
 
-    /** Whether its certificate is that of a process at this host; true without TLS, where nothing is proved. */
+    /** True if the agent's certificate is that of a process at this host. Also true without TLS, where nothing is proved. */
     public boolean at(String host) {
         return rules == null || names.at(host);
     }
 
-    /** One more of its messages waits to be looked at, until {@link #lookedAt}; false where so many wait that it is to be left out. */
+    /** Counts one more message as waiting to be processed, until {@link #lookedAt}. False if too many wait: the message is to be dropped. */
     public boolean waits() {
         if (waiting.merge(owner(), 1, Integer::sum) <= MOST_WAITING) {
             return true;
@@ -120,7 +120,7 @@ public final class AgentConnection {
         return false;
     }
 
-    /** One of them is done with. For any thread. */
+    /** Counts one waiting message as processed. For any thread. */
     public void lookedAt() {
         waiting.computeIfPresent(owner(), (who, count) -> count == 1 ? null : count - 1);
     }

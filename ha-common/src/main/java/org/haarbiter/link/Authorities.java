@@ -17,7 +17,10 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
 
-/** Files of certificates: who may have issued a server's, as Java's own trust managers and database drivers want it. */
+/**
+ * Reads files of certificates: the authorities that may have issued a server's certificate. Gives them in the form that Java's own
+ * trust managers and database drivers want.
+ */
 public final class Authorities {
     private Authorities() {}
 
@@ -25,7 +28,7 @@ public final class Authorities {
      * Reads certificates.
      *
      * @param file PEM
-     * @param kind of the store, such as {@link KeyStore#getDefaultType}
+     * @param kind the type of the store, such as {@link KeyStore#getDefaultType}
      */
     public static KeyStore in(Path file, String kind) throws IOException, GeneralSecurityException {
         KeyStore store = KeyStore.getInstance(kind);
@@ -38,7 +41,7 @@ public final class Authorities {
     }
 
     /**
-     * Believes whoever one of these authorities vouches for.
+     * A trust manager that accepts every certificate that one of these authorities vouches for.
      *
      * @param file PEM
      */
@@ -54,10 +57,10 @@ public final class Authorities {
     }
 
     /**
-     * When a server's own certificate ends, which is the first in its file.
+     * The expiry of a server's own certificate, which is the first in its file.
      *
      * @param file PEM
-     * @return null where there is no certificate in it
+     * @return null if the file has no certificate
      */
     public static @Nullable Instant firstEnd(Path file) throws IOException, GeneralSecurityException {
         for (Certificate one : read(file)) {

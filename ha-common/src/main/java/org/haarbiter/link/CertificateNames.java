@@ -16,14 +16,14 @@ import javax.net.ssl.SSLSession;
 import org.haarbiter.words.Printable;
 
 /**
- * Whom a certificate names. Immutable; for any thread.
+ * The names in a certificate. Immutable; for any thread.
  *
  * @param names its subject's common name first, if it has one, then its alternative names: DNS, mail and URI
  * @param units its subject's organizational units
  * @param addresses the alternative names that are addresses
  */
 public record CertificateNames(List<String> names, List<String> units, List<String> addresses) {
-    /** Of a certificate that names nobody. */
+    /** The value for a certificate without names. */
     public static final CertificateNames NONE = new CertificateNames(List.of(), List.of(), List.of());
 
     private static final int MAIL = 1;
@@ -38,7 +38,7 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
         addresses = List.copyOf(addresses);
     }
 
-    /** Whether it is that of a process at this host, an address or a name. */
+    /** True if the certificate is that of a process at this host, which is an address or a name. */
     public boolean at(String host) {
         byte[] address = NetUtil.createByteArrayFromIpAddressString(host);
         return address == null
@@ -47,7 +47,7 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
                         .anyMatch(each -> Arrays.equals(NetUtil.createByteArrayFromIpAddressString(each), address));
     }
 
-    /** Of the other end of a connection; {@link #NONE} where it showed no certificate. */
+    /** The names of the other end of a connection; {@link #NONE} if it showed no certificate. */
     public static CertificateNames of(SSLSession session) {
         Certificate[] chain;
         try {
@@ -59,7 +59,7 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
         return chain[0] instanceof X509Certificate certificate ? of(certificate) : NONE;
     }
 
-    /** Of one certificate. What can't be parsed names nobody. */
+    /** The names in one certificate. A part that can't be parsed gives no name. */
     static CertificateNames of(X509Certificate certificate) {
         List<String> names = new ArrayList<>();
         List<String> units = new ArrayList<>();
@@ -97,7 +97,7 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
         return new CertificateNames(names, units, addresses);
     }
 
-    /** For messages. */
+    /** The names as text, for messages. */
     @Override
     public String toString() {
         return names.isEmpty() ? "nobody" : Printable.of(String.join(", ", names));

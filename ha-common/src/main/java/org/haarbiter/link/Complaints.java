@@ -6,14 +6,14 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Keeps peers that fail again and again from filling the log: the same sentence about the same host is due once a minute, and {@link
- * #MOST_A_MINUTE} in all. Bounded. For any thread.
+ * Keeps peers that fail again and again from filling the log. The same sentence about the same host is due once a minute, and
+ * {@link #MOST_A_MINUTE} in all. Bounded. For any thread.
  */
 final class Complaints {
     private static final long QUIET_NANOS = TimeUnit.MINUTES.toNanos(1);
     private static final int MAX = 1000;
 
-    /** Somebody may have many addresses. */
+    /** The most sentences a minute for all hosts together, since one peer may have many addresses. */
     static final int MOST_A_MINUTE = 60;
 
     private record Complaint(String host, String sentence) {}
@@ -22,7 +22,7 @@ final class Complaints {
     private long minuteNanos;
     private int ofMinute;
 
-    /** True where it should be logged now; {@code nowNanos} is monotonic. */
+    /** True if the sentence should be logged now; {@code nowNanos} is monotonic. */
     synchronized boolean due(String host, String sentence, long nowNanos) {
         Complaint complaint = new Complaint(host, sentence);
         Long last = told.get(complaint);

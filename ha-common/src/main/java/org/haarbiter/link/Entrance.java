@@ -30,31 +30,35 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Accepts the connections of a port with TLS that anybody reaches. To ask for a handshake costs nothing, and to answer takes this process a
- * millisecond or more: handshakes have a thread of their own, and who hasn't proved yet who he is, a stranger, has little room. Addresses
- * where somebody has proved it are known from then on, and strangers elsewhere don't take their room. Bounded. For any thread.
+ * Accepts the connections of a TLS port that anybody can reach. Asking for a handshake costs nothing, but answering takes this
+ * process a millisecond or more. So handshakes have a thread of their own, and strangers have little room. A stranger is a client
+ * that hasn't proved its identity yet. An address from which a client has proved its identity is known from then on. Strangers
+ * elsewhere don't take the room of known addresses. Bounded. For any thread.
  */
 public final class Entrance implements AutoCloseable {
-    /** How many connections with a handshake an address may begin at once, and each second from then on. */
+    /** The number of handshakes that an unknown address may begin at once; the next constant is its rate per second from then on. */
     static final int UNKNOWN_AT_ONCE = 20;
 
     private static final int UNKNOWN_PER_SECOND = 10;
 
-    /** Many agents may be behind one address, and all of them come back at once. */
+    /** The number of handshakes that a known address may begin at once. Many agents may share one address, and all come back at once. */
     private static final int KNOWN_AT_ONCE = 2_000;
 
     private static final int KNOWN_PER_SECOND = 200;
     private static final int MOST_KNOWN = 10_000;
 
-    /** Of unknown addresses. What waits for the thread of the handshakes is done within the time that one may take. */
+    /** The most unproven connections from unknown addresses. The handshake thread can finish so many within one handshake's time limit. */
     private static final int MOST_STRANGERS = 64;
 
-    /** The same of known ones. After a restart all agents come at once: those that are turned away come again a moment later. */
+    /**
+     * The most unproven connections from known addresses. After a restart all agents come at once; an agent that is turned away comes
+     * again a moment later.
+     */
     private static final int MOST_RETURNING = 256;
 
     private record Stranger(String address, boolean known) {}
 
-    /** A piece of a handshake. Known addresses go first, then whoever came first. */
+    /** A piece of a handshake. Pieces from known addresses go first; otherwise the order of arrival counts. */
     private record Piece(Channel channel, boolean known, long number, Runnable work)
             implements Runnable, Comparable<Piece> {
         @Override
@@ -92,10 +96,10 @@ public final class Entrance implements AutoCloseable {
     /**
      * Starts no thread yet.
      *
-     * @param port what it is called in the log and in metrics
-     * @param most connections in all; a quarter of them may be strangers'
-     * @param mostOfAddress connections of one address
-     * @param tls false where nobody proves anything: connections are counted and no more
+     * @param port the port's name in the log and in metrics
+     * @param most the most connections in all; a quarter of them may be strangers'
+     * @param mostOfAddress the most connections of one address
+     * @param tls false if no client proves its identity: connections are then only counted
      */
     public Entrance(String port, int most, int mostOfAddress, boolean tls, Ticker ticker) {
         this.limits = new PortLimits(port, most, mostOfAddress);
@@ -116,7 +120,7 @@ public final class Entrance implements AutoCloseable {
         handshakes.allowCoreThreadTimeOut(true);
     }
 
-    /** What was refused, and how many are connected. */
+    /** The port's refusals, and its number of connections. */
     public PortLimits limits() {
         return limits;
     }
@@ -124,7 +128,7 @@ public final class Entrance implements AutoCloseable {
     /**
      * Begins a server whose connections belong to {@code loops} once they are let in.
      *
-     * @param accept gives each of them its handlers
+     * @param accept gives each connection its handlers
      */
     public ServerBootstrap before(EventLoopGroup loops, Consumer<SocketChannel> accept) {
         return new ServerBootstrap()
@@ -150,7 +154,7 @@ public final class Entrance implements AutoCloseable {
                 });
     }
 
-    /** Where the handshake of a connection that was let in is done: it keeps no other connection waiting. */
+    /** The executor for the handshake of an admitted connection. A handshake there keeps no other connection waiting. */
     public Executor handshakes(Channel channel) {
         boolean isKnown = isKnown(channel);
         // One for all its pieces: of many handshakes the first are done first, and not all of them late.
@@ -159,10 +163,10 @@ public final class Entrance implements AutoCloseable {
     }
 
     /**
-     * Adds what encrypts a connection that was let in.
+     * Adds encryption to an admitted connection.
      *
-     * @param handler whose work {@link #handshakes} does
-     * @param millis a handshake that isn't done after so long ends the connection
+     * @param handler the TLS handler, whose work {@link #handshakes} does
+     * @param millis the time limit of the handshake, after which the connection is closed
      */
     public void encrypt(Channel channel, SslHandler handler, int millis) {
         // Its own limit would close the engine, see below.
@@ -183,8 +187,8 @@ public final class Entrance implements AutoCloseable {
     }
 
     /**
-     * Stands before the encryption until a handshake is done, and keeps from it that the connection ends. It would close its engine, which
-     * waits while the handshake is worked on, and the heartbeats of others would wait with it.
+     * Hides the end of the connection from the TLS handler until the handshake is done. The TLS handler would close its engine, which
+     * blocks while the handshake is worked on. The heartbeats of other connections would then wait too.
      */
     private final class Unproven extends ChannelInboundHandlerAdapter {
         private @Nullable ChannelHandlerContext context;
@@ -220,7 +224,7 @@ public final class Entrance implements AutoCloseable {
         return stranger != null && stranger.known();
     }
 
-    /** The other end has proved who it is: it is no stranger any more, and its address is known. */
+    /** Notes that the other end has proved its identity: it is no stranger any more, and its address is known. */
     public void proved(Channel channel) {
         if (channel.remoteAddress() instanceof InetSocketAddress remote) {
             know(remote.getAddress());
@@ -228,7 +232,7 @@ public final class Entrance implements AutoCloseable {
         forget(channel);
     }
 
-    /** Somebody who belongs here is at this address. */
+    /** Marks an address as known: a legitimate client is there. */
     public synchronized void know(InetAddress address) {
         // To the end, so that those that were quiet longest are the first to be forgotten.
         known.remove(address.getHostAddress());

@@ -16,35 +16,35 @@ import org.haarbiter.wire.WireException;
 import org.haarbiter.wire.WireLimits;
 
 /**
- * Bytes to frames. A length is checked before anything is allocated for it, and whether its sender may say so much before anything is
- * parsed.
+ * Decodes bytes to frames. A frame's length is checked before anything is allocated for it. Its sender's allowance is checked before
+ * anything is parsed.
  */
 final class FrameDecoder extends ByteToMessageDecoder {
-    /** Whether a frame is read or left out. */
+    /** Decides whether a frame is read or dropped. */
     interface Toll {
         /**
-         * Asked once for each frame.
+         * True if the frame is to be read. Asked once for each frame.
          *
-         * @param bytes its length
+         * @param bytes the frame's length
          */
         boolean admits(ChannelHandlerContext context, int bytes);
     }
 
     private static final int LENGTH_BYTES = 3;
 
-    /** A shorter frame can't have so many fields that it matters. */
+    /** The frame length below which fields aren't counted: a shorter frame can't have enough fields to matter. */
     private static final int FEW_BYTES = 2 << 10;
 
-    /** What a sender of a later version says besides is dropped: kept, it would take more than all the rest. */
+    /** A parser that drops the unknown fields of a sender of a later version. If kept, they would take more than all the rest. */
     private static final Parser<LinkFrame> PARSER = DiscardUnknownFieldsParser.wrap(LinkFrame.parser());
 
     private final int mostBytes;
     private final Toll toll;
 
     /**
-     * Of one connection.
+     * Creates the decoder of one connection.
      *
-     * @param mostBytes of a frame
+     * @param mostBytes the longest frame
      */
     FrameDecoder(int mostBytes, Toll toll) {
         this.mostBytes = mostBytes;
@@ -91,7 +91,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
         in.skipBytes(length);
     }
 
-    /** A list of nothings takes some hundred times its length in memory. */
+    /** Counts a frame's fields, to limit them: a list of empty items takes some hundred times its length in memory. */
     private static int countFields(CodedInputStream in, Descriptors.Descriptor type, int before)
             throws IOException, WireException {
         int count = before;

@@ -18,11 +18,14 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
 
-/** What both ends of the link do alike. */
+/** Helpers that both ends of the link share. */
 final class Frames {
-    /** Small, so that a slow reader is noticed soon and gets the newest message next and not hundreds of old ones. */
+    /**
+     * The limits of the write buffer. They are small, so that a slow reader is noticed soon. It then gets the newest message next, not
+     * hundreds of old ones.
+     */
     static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(8 << 10, 32 << 10);
-    /** Bounds what waits in the kernel, for the same reason. In bytes. */
+    /** The size of the kernel's send buffer, in bytes. It is small too, so that a slow reader is noticed soon. */
     static final int SEND_BUFFER_BYTES = 128 << 10;
 
     private Frames() {}
@@ -43,7 +46,7 @@ final class Frames {
         channel.writeAndFlush(frame).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
     }
 
-    /** Runs it on the event loop; drops it where the loop has ended, as then nobody is left to hear it. */
+    /** Runs a task on the event loop. Drops the task if the loop has ended, as then nobody is left to hear of it. */
     static void execute(EventLoop loop, Runnable task) {
         try {
             loop.execute(task);
@@ -62,7 +65,7 @@ final class Frames {
                 : error;
     }
 
-    /** A sentence for people. */
+    /** The error as a sentence for people. */
     static String sentence(Throwable error) {
         Throwable root = root(error);
         if (root instanceof ClosedChannelException) {
@@ -82,7 +85,7 @@ final class Frames {
                         : ": " + deepest.getMessage());
     }
 
-    /** Null where the socket is closed already. */
+    /** The address of the other end; null if the socket is closed already. */
     static @Nullable Endpoint remote(Channel channel) {
         SocketAddress address = channel.remoteAddress();
         return address instanceof InetSocketAddress inet

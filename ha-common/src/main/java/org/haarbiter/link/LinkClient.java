@@ -44,7 +44,7 @@ public final class LinkClient implements AutoCloseable {
     private static final int MIN_BACKOFF_MILLIS = 50;
     private static final int MAX_BACKOFF_MILLIS = 1000;
 
-    /** A message on its way to all others: whichever link is ready first makes its frame, for the rest as well. */
+    /** A message that goes out on all links. The first link that is ready makes its frame, and the other links reuse it. */
     private static final class Outgoing {
         private final Supplier<LinkFrame> framing;
         private final long sinceNanos;
@@ -95,7 +95,7 @@ public final class LinkClient implements AutoCloseable {
      * @param remote where the other end listens
      * @param what the other end, for people: "master", or which agent
      * @param tls null for an unencrypted link
-     * @param check whether the other end is who it should be; asked where there is TLS
+     * @param check verifies the identity of the other end; used only with TLS
      * @param links shared by all clients of the process
      */
     public LinkClient(
@@ -134,7 +134,7 @@ public final class LinkClient implements AutoCloseable {
         return connected;
     }
 
-    /** Why the link isn't connected, a sentence for an operator; null while it is, and before the first failure. */
+    /** Why the link isn't connected, a sentence for an operator; null while it is connected, and before the first failure. */
     public @Nullable String failure() {
         return failure;
     }
@@ -147,12 +147,12 @@ public final class LinkClient implements AutoCloseable {
         sendToAll(List.of(this), heartbeat);
     }
 
-    /** As {@link #send(Heartbeat)} on each of these links, which have one clock; its frame is made once for all. */
+    /** Sends a heartbeat on each of these links, as {@link #send(Heartbeat)} does. The links share one clock; the frame is made once. */
     public static void sendToAll(Collection<LinkClient> masters, Heartbeat heartbeat) {
         sendToAll(masters, () -> LinkWriter.frame(heartbeat));
     }
 
-    /** As {@link #send(Heartbeat)}, to other agents of the group. */
+    /** Sends a request to other agents of the group, as {@link #send(Heartbeat)} does. */
     public static void sendToAll(Collection<LinkClient> peers, PeerRequest request) {
         sendToAll(peers, () -> LinkWriter.frame(request));
     }
@@ -363,7 +363,7 @@ public final class LinkClient implements AutoCloseable {
             flush();
         }
 
-        /** All masters' ticks fall on the same moments, so that the thread wakes up once for all of them. */
+        /** Schedules the next tick. All masters' ticks fall on the same moments, so that the thread wakes up once for all of them. */
         private void nextTick(ChannelHandlerContext context) {
             long interval = TimeUnit.MILLISECONDS.toNanos(settings.pingMillis());
             long wait = interval - Math.floorMod(ticker.nanos(), interval);
@@ -373,8 +373,8 @@ public final class LinkClient implements AutoCloseable {
         }
 
         /**
-         * Counts ticks, not time: after a pause of this process (or a suspended machine) the clock would say that the
-         * master was silent, when it was we who didn't listen.
+         * Measures the master's silence in ticks, not time. After a pause of this process (or a suspended machine) the clock would blame
+         * the master, although this process didn't listen.
          */
         private void tick(ChannelHandlerContext context) {
             if (!context.channel().isActive()) {
@@ -395,8 +395,8 @@ public final class LinkClient implements AutoCloseable {
         }
 
         /**
-         * Asks a master that has nothing to answer, while the thread is awake anyway: at every third heartbeat, since each
-         * question and each answer costs both sides about as much as a heartbeat. It goes out with the heartbeat.
+         * Pings a master that has nothing to answer. The ping goes out with a heartbeat, while the thread is awake anyway. Only every third
+         * heartbeat has one, since each ping and each answer costs both sides about as much as a heartbeat.
          */
         private void pingWithHeartbeat(Channel channel) {
             if (unheardHeartbeats >= 2 && !pinged && channel.isWritable()) {
@@ -406,7 +406,7 @@ public final class LinkClient implements AutoCloseable {
             unheardHeartbeats++;
         }
 
-        /** Not what came in with the end of the handshake, of somebody who isn't who he should be. */
+        /** True if the frame is to be read. Drops frames that came in with the end of the handshake of a peer with the wrong identity. */
         boolean admits(ChannelHandlerContext context, int bytes) {
             return !refused
                     && pace.admits(
@@ -470,7 +470,7 @@ public final class LinkClient implements AutoCloseable {
             var unused = context.close();
         }
 
-        /** The first reason counts: what fails while the connection is being closed only follows from it. */
+        /** Notes why the connection ends. The first reason counts: failures while the connection is being closed only follow from it. */
         private void because(String sentence) {
             if (reason == null) {
                 reason = sentence;
@@ -478,8 +478,8 @@ public final class LinkClient implements AutoCloseable {
         }
 
         /**
-         * A master that refuses an agent says so before it closes, but the kernel may drop that with the connection: in
-         * TLS 1.3 the agent believes for a moment that its certificate was accepted.
+         * Reports the end of the connection. A master that refuses an agent says so before it closes, but the kernel may drop that message
+         * with the connection. In TLS 1.3 the agent believes for a moment that its certificate was accepted.
          */
         private void ended() {
             String sentence = reason == null ? "the other end closed the connection" : reason;

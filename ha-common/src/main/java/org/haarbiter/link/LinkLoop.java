@@ -14,13 +14,13 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The one thread that all of an agent's {@link LinkClient}s, and its other doings, share; close them first, then it. */
+/** The one thread that all of an agent's {@link LinkClient}s and its other tasks share. Close them first, then this loop. */
 public final class LinkLoop implements AutoCloseable {
     private static final int RESOLVERS = 8;
 
     private final EventLoopGroup group =
             new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory("agent-loop", true), NioIoHandler.newFactory());
-    /** Name look-ups can hang for many seconds, and must not hold up the other masters' connections. */
+    /** The threads for name look-ups. A look-up can hang for many seconds, and must not hold up the other masters' connections. */
     private final ThreadPoolExecutor resolvers = new ThreadPoolExecutor(
             RESOLVERS,
             RESOLVERS,
@@ -36,7 +36,7 @@ public final class LinkLoop implements AutoCloseable {
         this(null);
     }
 
-    /** As above; the connections come from this address of the machine's, where it isn't null. */
+    /** Creates a loop whose connections come from this local address, unless it is null. Starts no thread before the first client does. */
     public LinkLoop(@Nullable InetAddress from) {
         this.from = from == null ? null : new InetSocketAddress(from, 0);
         resolvers.allowCoreThreadTimeOut(true);
@@ -47,7 +47,7 @@ public final class LinkLoop implements AutoCloseable {
         return group.next();
     }
 
-    /** Where connections come from; null for wherever the kernel says. */
+    /** The local address that connections come from; null if the kernel chooses it. */
     @Nullable
     InetSocketAddress from() {
         return from;
@@ -57,12 +57,12 @@ public final class LinkLoop implements AutoCloseable {
         return group;
     }
 
-    /** Each client has at most one look-up under way, which bounds the queue. */
+    /** The executor for name look-ups. Each client has at most one look-up under way, which bounds the queue. */
     ThreadPoolExecutor resolvers() {
         return resolvers;
     }
 
-    /** A few frames a second don't pay for a pool, and an agent has little memory. */
+    /** The buffer allocator, which has no pool: a few frames a second don't justify one, and an agent has little memory. */
     ByteBufAllocator allocator() {
         return Allocator.SMALL;
     }

@@ -38,7 +38,10 @@ import org.slf4j.LoggerFactory;
  * {@link #start} and {@link #close} are for one thread.
  */
 public final class LinkServer implements AutoCloseable {
-    /** An agent has one; those that it has lost last for a moment. The agents of a cluster's nodes may share a certificate. */
+    /**
+     * The most connections with one certificate. An agent has one connection, and its lost ones linger for a moment. The agents of a
+     * cluster's nodes may share a certificate.
+     */
     private static final int MOST_OF_CERTIFICATE = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(LinkServer.class);
@@ -54,12 +57,12 @@ public final class LinkServer implements AutoCloseable {
     private final AtomicLong ids = new AtomicLong();
     private final Entrance entrance;
 
-    /** Both by {@link AgentConnection#owner}, so that nobody gets more by connecting again. */
+    /** The pace and the waiting messages are both counted by {@link AgentConnection#owner}, so that no agent gets more by reconnecting. */
     private final Pace pace;
 
     private final Map<Object, Integer> waiting = new ConcurrentHashMap<>();
 
-    /** Who may speak here at all. */
+    /** The check of which peers may speak here at all. */
     private final PeerCheck callers;
 
     private final Map<CertificateNames, Integer> connected = new ConcurrentHashMap<>();
@@ -95,7 +98,7 @@ public final class LinkServer implements AutoCloseable {
                 : names -> tls.rules().anyAgentHere().problem(names);
     }
 
-    /** One that shares the thread of an agent's links, which is closed after this. Doesn't bind yet. */
+    /** Creates a server that shares the thread of an agent's links. That thread is closed after this server. Doesn't bind yet. */
     public LinkServer(
             Endpoint bind,
             @Nullable Tls tls,
@@ -143,17 +146,17 @@ public final class LinkServer implements AutoCloseable {
         listening = bound.channel();
     }
 
-    /** What was refused, for metrics. */
+    /** The port's refusals, for metrics. */
     public PortLimits limits() {
         return entrance.limits();
     }
 
-    /** An agent that belongs here is at this address: strangers elsewhere can't keep it from connecting. */
+    /** Marks the address of a legitimate agent as known: strangers elsewhere can't keep that agent from connecting. */
     public void expect(InetAddress address) {
         entrance.know(address);
     }
 
-    /** Where the work of handshakes is done. */
+    /** The executor that does the work of handshakes. */
     Executor handshakes(Channel channel) {
         return entrance.handshakes(channel);
     }
@@ -193,7 +196,10 @@ public final class LinkServer implements AutoCloseable {
         channel.pipeline().addLast(handler);
     }
 
-    /** Or one stolen key could take all connections, and as many heartbeats at once on each. */
+    /**
+     * Counts a connection; false if its certificate has too many. Without this limit one stolen key could take all connections, each
+     * with a full burst of heartbeats.
+     */
     private boolean mayConnect(CertificateNames names, Channel channel) {
         boolean fits = connected.merge(names, 1, Integer::sum) <= MOST_OF_CERTIFICATE;
         channel.closeFuture()
@@ -274,7 +280,7 @@ public final class LinkServer implements AutoCloseable {
             heard = false;
         }
 
-        /** Not what came in with the end of a handshake that wasn't enough. */
+        /** True if the frame is to be read. Drops frames that came in with the end of a handshake whose peer wasn't accepted. */
         boolean admits(ChannelHandlerContext context, int bytes) {
             return connected
                     && pace.admits(

@@ -5,25 +5,25 @@ import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerRequest;
 
 /**
- * What a master hears of its agents, or an agent of the other agents of its group. Called on event-loop threads: one connection's calls come one after the other,
- * {@link #connected} first and {@link #disconnected} last, those of different connections at the same time. Must not
- * block. An exception closes the connection.
+ * Receives a master's events from its agents, or an agent's from the other agents of its group. Called on event-loop threads.
+ * One connection's calls come one after the other, {@link #connected} first and {@link #disconnected} last. Calls for different
+ * connections may come at the same time. Must not block. An exception closes the connection.
  */
 public interface LinkServerListener {
     /** An agent is there, and past the TLS handshake. */
     void connected(AgentConnection agent);
 
     /**
-     * A heartbeat that has been checked. {@code arrivedNanos} is read from the server's ticker.
+     * Delivers a checked heartbeat. {@code arrivedNanos} is read from the server's ticker.
      *
-     * @throws WireException where this is no master
+     * @throws WireException if this process is no master
      */
     void heartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException;
 
     /**
-     * An agent asks for a permission; checked.
+     * Delivers an agent's checked request for a lease.
      *
-     * @throws WireException where this isn't the one to ask
+     * @throws WireException if this process doesn't take such requests
      */
     void request(AgentConnection from, PeerRequest request) throws WireException;
 

@@ -6,15 +6,15 @@ import org.haarbiter.wire.WireLimits;
 /**
  * Limits of the link.
  *
- * @param pingMillis an agent that has heard nothing of a master for so long asks whether it is there, in ms
+ * @param pingMillis an agent that has heard nothing of a master for so long pings it, in ms
  * @param deadMillis a master unheard for so long is given up and connected anew, in ms
  * @param connectMillis limit for a TCP connect and, again, for a TLS handshake, in ms
  * @param idleMillis a master closes a connection without a heartbeat for so long, in ms
  * @param maxConnections a master accepts at most so many agents
- * @param maxConnectionsPerAddress of one address
- * @param framesPerSecond of one certificate, or without TLS of one connection: where more come, after {@code framesAtOnce}, they are left
- *     out, and the connection isn't read for a moment. A long one counts as several
- * @param framesAtOnce as many may come without a pause: an agent has sent on while this process stood still
+ * @param maxConnectionsPerAddress the most connections of one address
+ * @param framesPerSecond the frame rate allowed for one certificate, or without TLS for one connection. Further frames beyond
+ *     {@code framesAtOnce} are dropped, and the connection isn't read for a moment. A long frame counts as several
+ * @param framesAtOnce the most frames that may come without a pause: an agent goes on sending while this process stands still
  * @param frameBytes the longest frame that is read
  */
 public record LinkSettings(
@@ -27,16 +27,19 @@ public record LinkSettings(
         int framesPerSecond,
         int framesAtOnce,
         int frameBytes) {
-    /** Agents of up to 16 nodes of a cluster may have one certificate, and each sends at once what changes at its server. */
+    /**
+     * The frames allowed in one heartbeat interval. Agents of up to 16 nodes of a cluster may share one certificate, and each reports
+     * changes of its server at once.
+     */
     private static final int FRAMES_PER_HEARTBEAT = 40;
 
-    /** A minute's heartbeats in the fast profile. */
+    /** The burst allowed between agent and master: a minute's heartbeats in the fast profile. */
     private static final int FRAMES_AT_ONCE = 1_000;
 
-    /** They are silent while a master answers. */
+    /** The burst allowed between the agents of a group. They are silent while a master answers. */
     private static final int PEER_FRAMES_AT_ONCE = 100;
 
-    /** Between the agents of a group: mostly silent, and looked at only so often that a dead connection is known. */
+    /** The settings for links between the agents of a group. These are mostly silent, and probed just enough to detect a dead connection. */
     public static LinkSettings amongPeers(Timing timing) {
         return new LinkSettings(
                 4 * timing.silenceMillis(),
@@ -50,7 +53,7 @@ public record LinkSettings(
                 WireLimits.PEER_FRAME_BYTES);
     }
 
-    /** What fits the timing. Nothing waits for a dead master to be noticed: the others hear every heartbeat, too. */
+    /** The settings that fit the timing. Nothing waits for a dead master to be noticed: the other masters hear every heartbeat, too. */
     public static LinkSettings of(Timing timing) {
         return new LinkSettings(
                 // A few looks tell a dead master; each wakes the agent up.

@@ -18,10 +18,10 @@ public final class LinkTrial {
     private LinkTrial() {}
 
     /**
-     * Blocks for up to three times the limit.
+     * Tries the agent's certificate at a master. Blocks for up to three times the limit.
      *
-     * @param group whose agent has these files, of this member
-     * @return what is wrong, with what mends it; null where nothing is
+     * @param group the group of the member whose agent has these certificate files
+     * @return the problem, with the remedy; null if there is none
      */
     public static @Nullable String problem(Endpoint master, Tls tls, String group, String member, int limitMillis) {
         String own = tls.agentOf(group, member).problem(tls.own());

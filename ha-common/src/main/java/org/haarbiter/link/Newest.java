@@ -17,7 +17,7 @@ final class Newest<T> {
     private final AtomicReference<@Nullable T> waiting = new AtomicReference<>();
     private final Function<T, @Nullable LinkFrame> framing;
 
-    /** {@code framing} runs on the event loop; it returns null for a message that has grown too old to be sent. */
+    /** Creates an empty mailbox. {@code framing} runs on the event loop; it returns null for a message that has grown too old to be sent. */
     Newest(Function<T, @Nullable LinkFrame> framing) {
         this.framing = framing;
     }
@@ -27,7 +27,7 @@ final class Newest<T> {
         return waiting.getAndSet(message) == null;
     }
 
-    /** Sends what waits, at once, if the channel takes it. On the channel's event loop. */
+    /** Sends the waiting message at once, if the channel takes it. On the channel's event loop. */
     void flush(Channel channel) {
         if (!channel.isWritable()) {
             return;

@@ -5,14 +5,18 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.time.Ticker;
 
 /**
- * How fast each sender of frames is read. Who sends more isn't closed: he would come back at once, and a handshake costs more than a
- * heartbeat. What he has sent too much is left out, and his connection isn't read for a moment. For any thread.
+ * Limits how fast each sender's frames are read. A sender that exceeds the limit isn't disconnected: it would come back at once, and
+ * a handshake costs more than a heartbeat. Its excess frames are dropped, and its connection isn't read for a moment. For any
+ * thread.
  */
 final class Pace {
-    /** For each so many bytes a frame counts once more. */
+    /** A frame counts as one more frame for each full block of this many bytes. */
     private static final int HEAVY_BYTES = 16 << 10;
 
-    /** The same for each so many ranges of its positions, which are read and compared one by one. */
+    /**
+     * A frame counts as one more frame for each full block of this many ranges in its positions. Ranges are read and compared one by
+     * one.
+     */
     private static final int HEAVY_RANGES = 100;
 
     private static final int PAUSE_MILLIS = 200;
@@ -26,10 +30,10 @@ final class Pace {
     }
 
     /**
-     * Whether a frame is read.
+     * True if a frame is to be read.
      *
      * @param who the sender, with {@code equals}
-     * @param slowed runs where his connection isn't read from now on
+     * @param slowed runs when reading of the sender's connection is paused
      */
     boolean admits(Object who, int bytes, Channel channel, Runnable slowed) {
         if (rate.take(who, 1 + bytes / HEAVY_BYTES, ticker.nanos())) {
@@ -44,7 +48,7 @@ final class Pace {
         return false;
     }
 
-    /** What was read had so many ranges in its positions. */
+    /** Charges the sender for the ranges in the positions of a frame that was read. */
     void count(Object who, int ranges) {
         if (ranges >= HEAVY_RANGES) {
             boolean unused = rate.take(who, ranges / HEAVY_RANGES, ticker.nanos());

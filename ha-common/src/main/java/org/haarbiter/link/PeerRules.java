@@ -10,18 +10,18 @@ import org.haarbiter.settings.Section;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which names in a certificate make its owner a master, or the agent of a member. One authority issues the certificates of all,
- * so without such names an agent's stolen key would do for a master, and a master of the test cluster for one of production.
+ * The rules for which names in a certificate make its owner a master, or the agent of a member. One authority issues all
+ * certificates. Without such names an agent's stolen key would pass for a master's, and a test master for a production master.
  *
- * @param agent what the certificate of a member's agent must have among its names, with {@code {group}} and {@code {member}}, and
- *     {@code {cluster}} where it says that
- * @param master what a master's must have, with {@code {name}} for any name
- * @param cluster whose names count; null while that isn't known, and any cluster's do
- * @param oldNames names as they were before they told the cluster count as well
+ * @param agent the name that the certificate of a member's agent must have. The template has {@code {group}} and {@code {member}},
+ *     and may have {@code {cluster}}
+ * @param master the name that a master's certificate must have, with {@code {name}} for any name
+ * @param cluster the cluster whose names count; null while it isn't known, and then any cluster's names count
+ * @param oldNames true if names in the old form, without the cluster, count as well
  */
 public record PeerRules(
         String agent, String master, @Nullable String cluster, boolean oldNames) {
-    /** As {@code scripts/make-certs.sh} writes them. */
+    /** The default rules, with the names that {@code scripts/make-certs.sh} writes. */
     public static final PeerRules USUAL = new PeerRules(
             "ha-arbiter://{cluster}/agent/{group}/{member}", "ha-arbiter://{cluster}/master/{name}", null, true);
 
@@ -33,12 +33,12 @@ public record PeerRules(
     private static final Pattern HOLE = Pattern.compile("\\{(cluster|group|member|name)}");
     private static final String ANY_NAME = "[A-Za-z0-9][A-Za-z0-9._-]{0,62}";
 
-    /** With names of one's own. */
+    /** Creates rules with custom names. */
     public PeerRules(String agent, String master) {
         this(agent, master, null, true);
     }
 
-    /** Reads them from the section {@code tls}. */
+    /** Reads the rules from the section {@code tls}. */
     static PeerRules read(Section section) {
         PeerRules rules = new PeerRules(
                 section.string("agent-name", USUAL.agent(), AGENT, "a name with {group} and {member} in it"),
@@ -54,12 +54,12 @@ public record PeerRules(
         return rules;
     }
 
-    /** The same in this cluster; null for any. */
+    /** A copy of these rules for this cluster; null stands for any cluster. */
     public PeerRules in(@Nullable String itsCluster) {
         return new PeerRules(agent, master, itsCluster, oldNames);
     }
 
-    /** Of which cluster a certificate says that it is; null where it doesn't. */
+    /** The cluster that a certificate names; null if it names none. */
     public @Nullable String clusterOf(CertificateNames names) {
         return Stream.of(agent, master)
                 .filter(template -> template.contains("{cluster}"))
@@ -71,7 +71,7 @@ public record PeerRules(
                 .orElse(null);
     }
 
-    /** Whether a certificate is one of before, and should tell its cluster. */
+    /** True if a certificate has the old form: it should name its cluster, and doesn't. */
     public boolean old(CertificateNames names) {
         return Stream.of(agent, master).anyMatch(template -> template.contains("{cluster}"))
                 && clusterOf(names) == null;
@@ -83,13 +83,13 @@ public record PeerRules(
                 agent, Map.of("cluster", cluster == null ? "CLUSTER" : cluster, "group", group, "member", member));
     }
 
-    /** Whether one of these is the name of some member's agent, in whatever cluster. */
+    /** True if one of these names is that of some member's agent, in any cluster. */
     public boolean anyAgent(CertificateNames names) {
         return matches(names, agent, Map.of()) || matches(names, OLD_AGENT, Map.of());
     }
 
     /**
-     * An agent of the same group as this one, as far as its own certificate shows that.
+     * A check that accepts the agents of this agent's group, as far as its own certificate shows the group.
      *
      * @param own the certificate of an agent
      */
@@ -111,14 +111,14 @@ public record PeerRules(
                 isAgent(names, Map.of()) ? null : "its certificate is that of " + names + " (must be an agent's)";
     }
 
-    /** An agent of the cluster, whatever its group. */
+    /** A check that accepts any agent of the cluster, whatever its group. */
     PeerCheck anyAgentHere() {
         return names -> isAgent(names, Map.of())
                 ? null
                 : "its certificate is that of " + names + " (must be an agent's: " + agentName("GROUP", "MEMBER") + ")";
     }
 
-    /** The agent of this member and no other. */
+    /** A check that accepts only the agent of this member. */
     public PeerCheck agentOf(String group, String member) {
         return names -> isAgent(names, Map.of("group", Pattern.quote(group), "member", Pattern.quote(member)))
                 ? null
@@ -126,14 +126,14 @@ public record PeerRules(
                         + ": an agent speaks for its own member only)";
     }
 
-    /** What the owner of such a certificate is, where it is no person or program; null where it is. Of whatever cluster. */
+    /** Says whether the certificate's owner is an agent or a master, of any cluster; null if the owner is a person or another program. */
     public @Nullable String machine(CertificateNames names) {
         return anyAgent(names)
                 ? "an agent"
                 : matches(names, master, Map.of()) || matches(names, OLD_MASTER, Map.of()) ? "a master" : null;
     }
 
-    /** Any master of the cluster. Who is an agent is none, however the names look. */
+    /** A check that accepts any master of the cluster. An agent never passes as a master, whatever other names it has. */
     public PeerCheck anyMaster() {
         return names -> !anyAgent(names)
                         && (matches(names, master, known(Map.of()))
@@ -151,7 +151,7 @@ public record PeerRules(
         return acceptsOld() ? List.of(agent, OLD_AGENT) : List.of(agent);
     }
 
-    /** Names of one's own were never written otherwise. */
+    /** True if names in the old form are accepted. Custom names never had an old form. */
     boolean acceptsOld() {
         return oldNames && agent.equals(USUAL.agent) && master.equals(USUAL.master);
     }
@@ -170,7 +170,11 @@ public record PeerRules(
         return names.names().stream().anyMatch(name -> pattern.matcher(name).matches());
     }
 
-    /** @param known expressions for some of its holes; the others hold any name */
+    /**
+     * The pattern for the names that fit a template.
+     *
+     * @param known regular expressions for some of the template's placeholders; the others match any name
+     */
     private static Pattern pattern(String template, Map<String, String> known) {
         StringBuilder text = new StringBuilder();
         Matcher hole = HOLE.matcher(template);
@@ -184,7 +188,7 @@ public record PeerRules(
                 text.append(Pattern.quote(template.substring(end))).toString());
     }
 
-    /** In one pass: a group can't be named so that its name is filled in a second time. */
+    /** Fills in a template in one pass, so that a placeholder within a group's name isn't filled in a second time. */
     private static String filled(String template, Map<String, String> values) {
         return HOLE.matcher(template)
                 .replaceAll(hole -> Matcher.quoteReplacement(values.getOrDefault(hole.group(1), hole.group())));

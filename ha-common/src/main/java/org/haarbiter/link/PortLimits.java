@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What one port refuses, counted by reason and logged once a minute for each address, and how many connections each address has
- * open. Bounded. For any thread.
+ * Counts one port's refusals by reason, and the open connections of each address. Refusals are logged once a minute for each
+ * address. Bounded. For any thread.
  */
 public final class PortLimits {
     private static final Logger LOG = LoggerFactory.getLogger(PortLimits.class);
@@ -26,12 +26,12 @@ public final class PortLimits {
         CONNECTIONS,
         /** Too much was asked for in a short time. */
         RATE,
-        /** What was sent isn't what this port takes: too long, malformed, no TLS, a wrong or missing certificate. */
+        /** The port doesn't take the data that was sent: too long, malformed, no TLS, a wrong or missing certificate. */
         PROTOCOL,
-        /** Who asks isn't known, or may not do that. */
+        /** The caller is unknown, or isn't allowed to make this request. */
         ACCESS;
 
-        /** As metrics say it. */
+        /** The reason's word in metrics. */
         public String word() {
             return name().toLowerCase(Locale.ROOT);
         }
@@ -46,11 +46,11 @@ public final class PortLimits {
     private final AtomicInteger all = new AtomicInteger();
 
     /**
-     * Nothing is open yet.
+     * Begins with no open connection.
      *
-     * @param port what it is called in the log and in metrics
-     * @param most connections in all
-     * @param mostOfAddress connections of one address
+     * @param port the port's name in the log and in metrics
+     * @param most the most connections in all
+     * @param mostOfAddress the most connections of one address
      */
     public PortLimits(String port, int most, int mostOfAddress) {
         this.port = port;
@@ -66,7 +66,7 @@ public final class PortLimits {
         return port;
     }
 
-    /** Counts a new connection; false where it is one too many, which is noted, and {@link #closed} mustn't follow. */
+    /** Counts a new connection; false if it exceeds a limit. Then the refusal is noted, and {@link #closed} mustn't follow. */
     public boolean opened(String address, long nowNanos) {
         int ofAddress = open.merge(address, 1, Integer::sum);
         int now = all.incrementAndGet();
@@ -84,7 +84,7 @@ public final class PortLimits {
         return false;
     }
 
-    /** One that {@link #opened} let in is gone. */
+    /** Notes the end of a connection that {@link #opened} let in. */
     public void closed(String address) {
         all.decrementAndGet();
         open.computeIfPresent(address, (key, count) -> count == 1 ? null : count - 1);
@@ -95,12 +95,12 @@ public final class PortLimits {
         return all.get();
     }
 
-    /** Counts a refusal, and logs it unless that address was told of for the same reason within the last minute. */
+    /** Counts a refusal, and logs it unless that address was logged for the same reason within the last minute. */
     public void refused(Reason reason, String address, String sentence, long nowNanos) {
         refused(reason, address, CertificateNames.NONE, sentence, nowNanos);
     }
 
-    /** The same of somebody who has proved who he is: what others at his address do must not hide him. */
+    /** Counts and logs the refusal of a peer with a proven identity. Refusals of others at the same address must not hide it in the log. */
     void refused(Reason reason, String address, CertificateNames who, String sentence, long nowNanos) {
         Objects.requireNonNull(refused.get(reason)).increment();
         if (complaints.due(address, reason.word() + " " + who, nowNanos)) {

@@ -6,11 +6,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** What Prometheus reads of what a process' ports refuse; a master's DNS server has metrics of its own. Any thread. */
+/** Gives Prometheus the refusals of a process's ports; a master's DNS server has metrics of its own. Any thread. */
 public final class RefusalsCollector extends Collector {
     private final Supplier<List<PortLimits>> ports;
 
-    /** @param ports asked each time */
+    /**
+     * Creates a collector for these ports.
+     *
+     * @param ports asked anew at each collection
+     */
     public RefusalsCollector(Supplier<List<PortLimits>> ports) {
         this.ports = ports;
     }

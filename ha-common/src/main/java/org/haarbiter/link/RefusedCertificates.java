@@ -13,8 +13,8 @@ import java.util.regex.Pattern;
 import org.haarbiter.settings.SettingsException;
 
 /**
- * Reads the file that locks out stolen certificates: a serial number a line, as {@code openssl x509 -serial} writes it, and after {@code #}
- * whose it was.
+ * Reads the file that locks out stolen certificates. Each line has a serial number, as {@code openssl x509 -serial} writes it, and
+ * after {@code #} the certificate's owner.
  */
 final class RefusedCertificates {
     private static final Pattern SERIAL = Pattern.compile("[0-9a-fA-F]{1,40}");

@@ -14,7 +14,10 @@ import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
-/** For who keeps one context for ever, as the JDK's HTTP server does: each connection begins with the files of then. */
+/**
+ * A context for users that keep one context for ever, as the JDK's HTTP server does. Each connection begins with the files that are
+ * current then.
+ */
 final class RenewedContext extends SSLContext {
 
     RenewedContext(Tls tls) {

@@ -5,8 +5,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * How much each address, or whomever a certificate names, may ask for: so many at once, and so many a second from then on. Remembers a
- * bounded number of them, and forgets those first that were quiet longest. For any thread.
+ * Limits the requests of each address, or of each certificate's owner: a burst, and a rate per second from then on. Remembers a
+ * bounded number of senders, and first forgets the sender that was quiet longest. For any thread.
  */
 public final class RequestRate {
     private static final int MOST = 10_000;
@@ -21,22 +21,22 @@ public final class RequestRate {
     private final int perSecond;
     private final Map<Object, Bucket> buckets = new LinkedHashMap<>(16, 0.75f, true);
 
-    /** {@code burst} and {@code perSecond}: 1 or more. */
+    /** Creates a limit; {@code burst} and {@code perSecond} are 1 or more. */
     public RequestRate(int burst, int perSecond) {
         this.burst = burst;
         this.perSecond = perSecond;
     }
 
-    /** Counts one more of this address; false where it is one too many. {@code nowNanos} is monotonic. */
+    /** Counts one more request of this address; false if it exceeds the limit. {@code nowNanos} is monotonic. */
     public boolean take(String address, long nowNanos) {
         return take(address, 1, nowNanos);
     }
 
     /**
-     * The same of something that counts as several.
+     * Counts a request that weighs as much as several; false if it exceeds the limit.
      *
      * @param who the address or the names, with {@code equals}
-     * @param weight 1 or more; where less is left it is taken all the same, and more time must pass before the next
+     * @param weight 1 or more. If less allowance is left, the request is still taken, and more time must pass before the next
      */
     synchronized boolean take(Object who, int weight, long nowNanos) {
         Bucket bucket = buckets.get(who);

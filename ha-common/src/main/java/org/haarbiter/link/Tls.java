@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Mutual TLS 1.3: each end shows a certificate that the other's CA file vouches for. Renewed files count from the next
- * {@link #look} on, for connections made after it. Of those that are open the ones go whose certificate counts no more, see
+ * {@link #look} on, for connections made after it. An open connection is closed if its certificate is no longer valid, see
  * {@link #guard}. For any thread.
  */
 public final class Tls {
@@ -68,7 +68,7 @@ public final class Tls {
             "-----BEGIN ([A-Z0-9 ]*)PRIVATE KEY-----([A-Za-z0-9+/=\\s]*)-----END [A-Z0-9 ]*PRIVATE KEY-----");
     private static final List<String> KEY_ALGORITHMS = List.of("EC", "RSA", "EdDSA");
 
-    /** What is in the files. */
+    /** The content of the files. */
     private record Content(ByteString certificate, String key, ByteString ca, Set<BigInteger> refused) {
         static Content of(TlsSettings settings) {
             return new Content(
@@ -85,7 +85,7 @@ public final class Tls {
         }
     }
 
-    /** A session that is resumed isn't checked again, so every set of files has contexts, and thus sessions, of its own. */
+    /** One loaded set of files. A resumed session isn't checked again, so every set has contexts, and thus sessions, of its own. */
     private record Loaded(
             Content content,
             CertificateNames own,
@@ -94,7 +94,7 @@ public final class Tls {
             Instant expires,
             Set<TrustAnchor> authorities) {}
 
-    /** An open connection, by whom its other end has proved to be. */
+    /** An open connection, with the certificate chain that its other end has shown. */
     private record Guarded(List<X509Certificate> chain, Channel channel) {}
 
     private final TlsSettings settings;
@@ -117,8 +117,8 @@ public final class Tls {
     }
 
     /**
-     * Reads the files again, and uses them from now on where they have changed. Where they can't be used, those that were
-     * read before go on to count, and {@link #problem} says why. Blocks as reading files does.
+     * Reads the files again, and uses them from now on if they have changed. If they can't be used, the files read before stay in use,
+     * and {@link #problem} says why. Blocks as reading files does.
      *
      * @return whether new files are in use
      */
@@ -163,9 +163,10 @@ public final class Tls {
     }
 
     /**
-     * Closes a connection as soon as the other end's certificate counts no more: within a {@link #look} of the change of a file, or of its end.
+     * Closes a connection as soon as the other end's certificate is no longer valid. That happens within a {@link #look} after a file
+     * changes or the certificate expires.
      *
-     * @return whether it counts now; where it doesn't, the connection is closed
+     * @return whether the certificate is valid now; if it isn't, the connection is closed
      */
     public boolean guard(SSLSession session, Channel channel) {
         List<X509Certificate> chain = chain(session);
@@ -180,7 +181,7 @@ public final class Tls {
         return objection == null;
     }
 
-    /** Why the certificate that the other end has shown counts no more; null where it does, or none was shown. */
+    /** The reason why the other end's certificate is no longer valid; null if it is valid, or none was shown. */
     public @Nullable String objection(SSLSession session) {
         List<X509Certificate> chain = chain(session);
         return chain.isEmpty() ? null : objection(chain);
@@ -228,12 +229,12 @@ public final class Tls {
         return problem;
     }
 
-    /** Whom its own certificate names. */
+    /** The names in this process's own certificate. */
     public CertificateNames own() {
         return loaded.own();
     }
 
-    /** How agents and masters are told apart; those of the cluster that its own certificate names, where the settings don't say which. */
+    /** The rules that tell agents and masters apart. If the settings name no cluster, the cluster in this process's certificate counts. */
     public PeerRules rules() {
         PeerRules rules = settings.rules();
         return rules.cluster() == null ? rules.in(rules.clusterOf(own())) : rules;
@@ -243,17 +244,17 @@ public final class Tls {
         return settings.verifyHost();
     }
 
-    /** Whether the other end is a master, by the rules at the time of each connection. */
+    /** A check that the other end is a master, by the rules at the time of each connection. */
     public PeerCheck anyMaster() {
         return names -> rules().anyMaster().problem(names);
     }
 
-    /** Whether the other end is the agent of this member, likewise. */
+    /** A check that the other end is the agent of this member, by the rules at the time of each connection. */
     public PeerCheck agentOf(String group, String member) {
         return names -> rules().agentOf(group, member).problem(names);
     }
 
-    /** What lets in more than must be, though the certificates are valid: sentences with what mends it. */
+    /** The weaknesses that admit more peers than necessary, though the certificates are valid: sentences, each with the remedy. */
     public List<String> weaknesses() {
         // Only masters are told their cluster; agents are in that of their certificate.
         String nobody =
@@ -316,9 +317,9 @@ public final class Tls {
     }
 
     /**
-     * For who makes connections to servers that ask for no certificate, and are no link: TLS 1.3 or 1.2.
+     * A client context for servers that ask for no certificate and aren't part of the link: TLS 1.3 or 1.2.
      *
-     * @param ca who may issue the other end's certificate, in PEM; read once
+     * @param ca the authorities that may issue the other end's certificate, in PEM; read once
      * @throws SettingsException naming the file and what it must be
      */
     public static SSLContext trusting(Path ca) {
@@ -335,11 +336,11 @@ public final class Tls {
     }
 
     /**
-     * For who makes connections by the JDK's HTTP client, which connects anew by itself where one breaks: each time the other end must pass a
-     * check. TLS 1.3 or 1.2.
+     * A context for the JDK's HTTP client, which reconnects by itself when a connection breaks. The other end must pass the check at
+     * each connection. TLS 1.3 or 1.2.
      *
-     * @param ca who may issue the other end's certificate, in PEM; read once, as the next are
-     * @param own what to show; null for nothing
+     * @param ca the authorities that may issue the other end's certificate, in PEM; read once
+     * @param own the certificate and key to show, also read once; null for none
      * @throws SettingsException naming the file and what it must be
      */
     public static SSLContext trusting(Path ca, @Nullable TlsSettings own, PeerCheck check) {
@@ -374,27 +375,30 @@ public final class Tls {
         }
     }
 
-    /** When the first of the certificates in the files ends; from then on connections are refused. */
+    /** The earliest expiry among the certificates in the files; from then on connections are refused. */
     public Instant expires() {
         return loaded.expires();
     }
 
-    /** For who accepts connections and is no link, such as the masters' Raft traffic: ask for it at each connection. */
+    /** The context for a server other than the link, such as the masters' Raft traffic. Ask for it at each connection. */
     public SslContext server() {
         return loaded.server();
     }
 
-    /** As {@link #server}, for who keeps one context for ever; the protocols and the other end's certificate are its user's care. */
+    /**
+     * A context like {@link #server}, for users that keep one context for ever. The user must take care of the protocols and of the
+     * other end's certificate.
+     */
     public SSLContext renewedServer() {
         return new RenewedContext(this);
     }
 
-    /** For who makes such connections: ask for it at each. */
+    /** The context for a client other than the link. Ask for it at each connection. */
     public SslContext client() {
         return loaded.client();
     }
 
-    /** As {@link #client}, for the JDK's own sockets. */
+    /** The context of {@link #client}, for the JDK's own sockets. */
     public SSLContext clientContext() {
         return ((JdkSslContext) client()).context();
     }
@@ -461,7 +465,10 @@ public final class Tls {
         throw new SettingsException(file + ": damaged or unknown private key (must be EC, RSA or Ed25519)", last);
     }
 
-    /** Two files that don't belong together would otherwise show only as a handshake that fails at the other end. */
+    /**
+     * Checks that the certificate and the key belong together. A mismatch would otherwise show only as a handshake that fails at the
+     * other end.
+     */
     private static void checkPair(TlsSettings settings, X509Certificate certificate, PrivateKey key) {
         String algorithm = switch (key.getAlgorithm()) {
             case "EC" -> "SHA256withECDSA";

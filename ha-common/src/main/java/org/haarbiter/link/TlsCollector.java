@@ -4,11 +4,11 @@ import io.prometheus.client.Collector;
 import io.prometheus.client.GaugeMetricFamily;
 import java.util.List;
 
-/** What Prometheus reads of the certificates in use. Any thread. */
+/** Gives Prometheus the metrics of the certificates in use. Any thread. */
 public final class TlsCollector extends Collector {
     private final Tls tls;
 
-    /** Of this one. */
+    /** Creates a collector for the certificates of this TLS setup. */
     public TlsCollector(Tls tls) {
         this.tls = tls;
     }

@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks again and again whether the files of a {@link Tls} were renewed, on a thread of its own: no event loop waits for a file
- * system. Begins at once; for any thread.
+ * Checks periodically whether the files of a {@link Tls} were renewed. It has a thread of its own, so that no event loop waits for a
+ * file system. Begins at once; for any thread.
  */
 public final class TlsRenewal implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(TlsRenewal.class);
@@ -30,12 +30,12 @@ public final class TlsRenewal implements AutoCloseable {
     private String told = "";
     private Instant reminded = Instant.MIN;
 
-    /** For production: every two seconds. */
+    /** Checks the files every two seconds, as in production. */
     public TlsRenewal(Tls tls) {
         this(tls, LOOK_MILLIS, Clock.systemUTC());
     }
 
-    /** {@code lookMillis} between two looks. */
+    /** Checks the files every {@code lookMillis}. */
     TlsRenewal(Tls tls, int lookMillis, Clock clock) {
         this.tls = tls;
         this.clock = clock;
@@ -47,7 +47,10 @@ public final class TlsRenewal implements AutoCloseable {
         var unused = thread.scheduleWithFixedDelay(this::look, 0, lookMillis, TimeUnit.MILLISECONDS);
     }
 
-    /** What an operator should mend: files that can't be used, a certificate that ends within two weeks, or what lets in more than must be. */
+    /**
+     * The problems that an operator should mend: unusable files, a certificate that expires within two weeks, or admitting more peers
+     * than necessary.
+     */
     public List<String> problems() {
         String problem = tls.problem();
         if (!problem.isEmpty()) {

@@ -5,14 +5,14 @@ import org.haarbiter.settings.Section;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the keys of a connection are. All files are PEM.
+ * The paths of a connection's keys and certificates. All files are PEM.
  *
  * @param certificate this process's certificate, then its issuers up to the CA if there are any between
  * @param key its private key, PKCS #8, unencrypted, readable by the owner alone
- * @param ca certificates of those who may issue the other end's certificate
- * @param verifyHost who connects checks that the other end's certificate names the host it connected to
+ * @param ca certificates of the authorities that may issue the other end's certificate
+ * @param verifyHost true if a client checks that the other end's certificate names the host it connected to
  * @param rules how the certificates of agents and masters are told apart
- * @param refused a file with the serial numbers of certificates that count no more; null for none
+ * @param refused a file with the serial numbers of certificates that are no longer valid; null for none
  */
 public record TlsSettings(
         Path certificate,
@@ -22,18 +22,18 @@ public record TlsSettings(
         PeerRules rules,
         @Nullable Path refused) {
 
-    /** With the usual names. */
+    /** Creates settings with the default rules for names. */
     public TlsSettings(Path certificate, Path key, Path ca, boolean verifyHost) {
         this(certificate, key, ca, verifyHost, PeerRules.USUAL, null);
     }
 
-    /** Reads the section of a connection to a server that isn't the arbiter's; null where it isn't in the file. */
+    /** Reads the section of a connection to a server that isn't the arbiter's; null if the section isn't in the file. */
     public static @Nullable TlsSettings read(Section section) {
         return section.given() ? files(section, PeerRules.USUAL, null) : null;
     }
 
     /**
-     * Reads the section of a master or an agent; null where it isn't in the file, which means unencrypted links.
+     * Reads the section of a master or an agent; null if the section isn't in the file, which means unencrypted links.
      *
      * @param cluster the arbiter's identity; null where only the certificate tells it, as with agents
      */

@@ -9,8 +9,8 @@ import java.util.logging.Formatter;
 import java.util.logging.LogRecord;
 
 /**
- * Writes time, level, logger and message as one line, and below it what was thrown. A switch logs on the threads that clients wait for, and the
- * JDK's own formatter reads its pattern anew for each line. Any thread.
+ * Writes time, level, logger and message as one line, and any exception below it. A switch logs on the threads that clients wait
+ * for, and the JDK's own formatter reads its pattern anew for each line. Any thread.
  */
 final class LineFormatter extends Formatter {
     private final DateTimeFormatter time = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSxx", Locale.ROOT)

@@ -6,7 +6,7 @@ import java.util.logging.Level;
 import java.util.logging.LogManager;
 import java.util.logging.Logger;
 
-/** One line an event on standard error, where systemd or a supervisor collects it. */
+/** Sets up logging: one line for each event on standard error, where systemd or a supervisor collects it. */
 public final class Logging {
     // Held here: the JDK keeps loggers only weakly, and would forget their levels.
     private static final Logger ROOT = Logger.getLogger("");

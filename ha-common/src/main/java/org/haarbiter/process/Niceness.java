@@ -10,23 +10,24 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sets which threads go first where processors are busy: setpriority(2), for which Java 17 has no words. Any thread. */
+/** Sets which threads go first when processors are busy: setpriority(2), for which Java 17 has no API. Any thread. */
 public final class Niceness {
     private static final Logger LOG = LoggerFactory.getLogger(Niceness.class);
     private static final int PRIO_PROCESS = 0;
     private static final int ESRCH = 3;
     private static final int LEAST_NICE = -20;
 
-    /** Everybody else goes first: the highest niceness there is. */
+    /** The highest niceness there is: all other threads go first. */
     public static final int NICEST = 19;
 
     /**
-     * A third of the others' share of a busy processor. Not less: all threads of a JVM wait at times until a compiler has reached a safe
-     * point. With a tenth, agents stood still for longer than a lease while five masters started beside them (MastersIT).
+     * The niceness step that gives a thread a third of the others' share of a busy processor. The share must not be smaller: at times
+     * all threads of a JVM wait until a compiler has reached a safe point. With a tenth, agents stood still for longer than a lease
+     * while five masters started beside them (MastersIT).
      */
     private static final int BEHIND_OTHERS = 5;
 
-    /** How the JVM calls the threads of its compilers; the kernel keeps 15 letters of a name. */
+    /** The names of the JVM's compiler threads; the kernel keeps 15 letters of a name. */
     private static final Set<String> COMPILERS = Set.of("C1 CompilerThre", "C2 CompilerThre");
 
     private static final class LibC {
@@ -44,10 +45,10 @@ public final class Niceness {
     private Niceness() {}
 
     /**
-     * Gives it to all threads that a process has now; those that they start later have it as well. One that has ended meanwhile is
-     * no failure.
+     * Sets the niceness of all present threads of a process; threads that they start later inherit it. A thread that has ended meanwhile
+     * is no failure.
      *
-     * @param niceness -20 to {@link #NICEST}; less than they have only where this user may (CAP_SYS_NICE)
+     * @param niceness -20 to {@link #NICEST}; below the threads' present value only if this user may (CAP_SYS_NICE)
      * @throws IOException where it isn't permitted
      */
     public static void set(long pid, int niceness) throws IOException {
@@ -59,8 +60,8 @@ public final class Niceness {
     /**
      * The niceness of one thread.
      *
-     * @param thread as the kernel numbers it: a process's first one has its pid; 0 for the caller's
-     * @throws IOException where there is none
+     * @param thread the kernel's number for the thread: a process's first thread has its pid; 0 for the calling thread
+     * @throws IOException if there is no such thread
      */
     public static int of(int thread) throws IOException {
         try {
@@ -70,7 +71,7 @@ public final class Niceness {
         }
     }
 
-    /** The niceness with three times the caller's share of a busy processor, or the least there is. */
+    /** The niceness that gives three times the caller's share of a busy processor, or else the lowest niceness there is. */
     public static int aheadOfCaller() throws IOException {
         return Math.max(of(0) - BEHIND_OTHERS, LEAST_NICE);
     }
@@ -80,7 +81,7 @@ public final class Niceness {
         return threads == null ? new String[0] : threads;
     }
 
-    /** As {@link #set}, of one thread. */
+    /** Sets the niceness of one thread, as {@link #set} does for a process. */
     public static void setThread(int thread, int niceness) throws IOException {
         try {
             LibC.setpriority(PRIO_PROCESS, thread, niceness);
@@ -93,9 +94,9 @@ public final class Niceness {
     }
 
     /**
-     * Lets this JVM's compilers wait behind its other threads. A switch runs much that hasn't run for days, and what they make of it comes
-     * too late for this switch, but takes the processor from it: on two cores a failover of Redis took 32 ms with them, and 30 ms so.
-     * To be called once the process has started, for the start needs them.
+     * Lowers the priority of this JVM's compilers below its other threads. A switch runs much code that hasn't run for days. Compiling
+     * it comes too late for this switch, but takes the processor from it. On two cores a Redis failover took 32 ms without this call,
+     * and 30 ms with it. Call it once the process has started, since the start needs the compilers.
      */
     public static void lowerCompilers() {
         try {

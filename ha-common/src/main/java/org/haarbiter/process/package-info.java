@@ -1,4 +1,4 @@
-/** How soon threads of this host get a processor. */
+/** The scheduling priority of threads on this host. */
 @NullMarked
 package org.haarbiter.process;
 

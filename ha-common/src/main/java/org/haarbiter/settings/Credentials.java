@@ -11,7 +11,7 @@ import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
  * @param password not empty
  */
 public record Credentials(String user, String password) {
-    /** A value without quotes that ends where a word with # begins; a comment has a blank behind that. */
+    /** Matches an unquoted value that YAML cuts off at a word beginning with #. A real comment has a blank after the #. */
     private static final Pattern CUT = Pattern.compile("^\\s*(?:user|password):\\s+(?:[^'\"#\\s].*\\s)?#\\S");
 
     /**

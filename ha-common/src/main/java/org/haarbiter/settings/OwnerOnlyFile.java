@@ -11,7 +11,7 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Files that hold secrets: read only where nobody but the owner can. */
+/** Reads files that hold secrets, and only if nobody but the owner can read them. */
 public final class OwnerOnlyFile {
     private static final Logger LOG = LoggerFactory.getLogger(OwnerOnlyFile.class);
     private static final Set<PosixFilePermission> OWNERS =
@@ -22,7 +22,7 @@ public final class OwnerOnlyFile {
 
     private OwnerOnlyFile() {}
 
-    /** Takes a file or directory that was made by an earlier version, or by hand, away from everybody but its owner and group. */
+    /** Restricts a file or directory to its owner and group. This is for paths made by an earlier version, or by hand. */
     public static void closeToOthers(Path path) {
         try {
             Set<PosixFilePermission> now = EnumSet.copyOf(Files.getPosixFilePermissions(path));

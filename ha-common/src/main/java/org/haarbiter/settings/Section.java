@@ -72,7 +72,7 @@ public final class Section {
         }
     }
 
-    /** Why a group can't be named so, as a sentence with the name; null where it can. */
+    /** The reason why this isn't a valid group name, as a sentence with the name; null if it is valid. */
     public static @Nullable String groupProblem(String name) {
         if (!NAME.matcher(name).matches()) {
             return "'" + name + "' (must be " + NAME_EXPECTED + ")";
@@ -94,7 +94,7 @@ public final class Section {
         return respondent == null ? entries.containsKey(key) : respondent.has(prefix + key);
     }
 
-    /** A text that must be given and may be any but empty. */
+    /** A required text, which must not be empty. */
     public String string(String key) {
         return string(key, ANYTHING, "a text");
     }
@@ -104,7 +104,7 @@ public final class Section {
         return required(key, "?", expected, matching(pattern));
     }
 
-    /** A text that may be left out, and may be any but empty where it is given. */
+    /** An optional text, which must not be empty if it is given. */
     public String string(String key, String fallback) {
         return string(key, fallback, ANYTHING, "a text");
     }
@@ -236,9 +236,9 @@ public final class Section {
     }
 
     /**
-     * As above, of which each key must be a name.
+     * Nested mappings by name, in the order of the file; empty where absent. Each key must be a valid name.
      *
-     * @param problem what is wrong with a name, such as {@code 'a b' (must be ...)}; null where nothing is
+     * @param problem gives what is wrong with a name, such as {@code 'a b' (must be ...)}; null for a valid name
      */
     public Map<String, Section> sectionMap(String key, Function<String, @Nullable String> problem) {
         Section section = section(key);
@@ -273,8 +273,8 @@ public final class Section {
      * Notes a mistake unless the condition holds, for relations between values. Says nothing where the key has a
      * mistake already.
      *
-     * @param value what the key is, given or by default
-     * @param expected what it must be, such as {@code must be at least 3 x heartbeat-millis = 600}
+     * @param value the key's value, given or by default
+     * @param expected what the value must be, such as {@code must be at least 3 x heartbeat-millis = 600}
      */
     public void check(boolean holds, String key, Object value, String expected) {
         if (!holds && !reader.isWrong(prefix + key)) {
@@ -349,7 +349,7 @@ public final class Section {
         return reader.respondent() == null ? entries.keySet() : Set.of(Respondent.ANY_NAME);
     }
 
-    /** As below, of a value; null as fallback where it must be given. */
+    /** Finds the node of a key's value, in the file or from the respondent. The fallback is null if the key is required. */
     private @Nullable Node find(String key, String expected, @Nullable Object fallback) {
         Respondent respondent = reader.respondent();
         if (respondent == null) {
@@ -399,7 +399,7 @@ public final class Section {
         return nearest != null ? "did you mean " + nearest + "?" : "known here: " + String.join(", ", known);
     }
 
-    /** Levenshtein's: how many letters must be put in, taken out or changed. */
+    /** The Levenshtein distance: how many letters must be put in, taken out or changed. */
     private static int distance(String left, String right) {
         int[] row = new int[right.length() + 1];
         Arrays.setAll(row, i -> i);

@@ -7,13 +7,13 @@ import org.jspecify.annotations.Nullable;
 public final class SettingsException extends RuntimeException {
     private final List<String> mistakes;
 
-    /** With at least one mistake, in the order of the file. */
+    /** Creates the exception for at least one mistake, in the order of the file. */
     public SettingsException(List<String> mistakes, @Nullable Throwable cause) {
         super(String.join("\n", mistakes), cause);
         this.mistakes = List.copyOf(mistakes);
     }
 
-    /** With one mistake. */
+    /** Creates the exception for one mistake. */
     public SettingsException(String mistake, @Nullable Throwable cause) {
         this(List.of(mistake), cause);
     }

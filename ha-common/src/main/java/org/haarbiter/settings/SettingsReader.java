@@ -65,7 +65,7 @@ public final class SettingsReader {
         return new SettingsReader(label, null, yaml, null);
     }
 
-    /** Reads no file: the respondent says what stands there. */
+    /** A reader without a file: the respondent supplies the values. */
     static SettingsReader of(Respondent respondent) {
         return new SettingsReader("", null, "", respondent);
     }
@@ -130,7 +130,7 @@ public final class SettingsReader {
         return settings;
     }
 
-    /** The whole file, for those who don't build with {@link #read}; {@link #finish} must follow. */
+    /** The root section of the file, for callers that don't build with {@link #read}; {@link #finish} must follow. */
     public Section root() {
         return root;
     }
@@ -164,7 +164,7 @@ public final class SettingsReader {
         return mistakes.stream().anyMatch(mistake -> mistake.key().equals(key));
     }
 
-    /** A relative path counts from the directory of the settings file, so that moving the process changes nothing. */
+    /** Resolves a path. A relative path counts from the directory of the settings file, so that moving the process changes nothing. */
     Path resolve(String path) {
         return directory == null ? Path.of(path) : directory.resolve(path).normalize();
     }

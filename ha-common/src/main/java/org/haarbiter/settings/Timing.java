@@ -1,16 +1,17 @@
 package org.haarbiter.settings;
 
 /**
- * How fast the arbiter is. All in ms but the drift.
+ * The arbiter's intervals and time limits. All are in ms, except the drift.
  *
  * @param heartbeatMillis an agent speaks at least this often; it also speaks at once when something changed
  * @param silenceMillis a member unheard for so long is suspected
  * @param leaseMillis a primary may write for so long after it sent a heartbeat that was answered
  * @param fenceBudgetMillis the agent begins to fence itself this long before its lease ends
- * @param driftPerMille how much faster one clock may run than another, in thousandths; a lease is waited out longer by it
+ * @param driftPerMille how much faster one clock may run than another, in thousandths; the wait for a lease's end is that much
+ *     longer
  * @param gatherMillis once enough replicas have sealed, the leader waits this long for the other reachable ones
  * @param hungMillis a server that hasn't answered for so long counts as hung
- * @param watchMillis how often the agent looks at the state of the server's process
+ * @param watchMillis how often the agent probes the state of the server's process
  * @param electionTimeoutMillis the masters elect another leader after so long without one
  */
 public record Timing(
@@ -63,7 +64,7 @@ public record Timing(
         return timing;
     }
 
-    /** The same with this budget for a fence, or the most that the lease leaves room for. */
+    /** A copy with this fence budget, or with the largest budget that the lease leaves room for. */
     public Timing withFenceBudgetMillis(int wanted) {
         int most = Math.min((leaseMillis - 1) / 2, leaseMillis - 3 * heartbeatMillis);
         return new Timing(

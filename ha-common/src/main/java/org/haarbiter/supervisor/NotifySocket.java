@@ -44,7 +44,7 @@ final class NotifySocket implements AutoCloseable {
      * Makes the socket; nobody need listen yet.
      *
      * @param name an absolute path, or {@code @} and a name without a file
-     * @throws IOException where the name isn't one of those, or is too long
+     * @throws IOException if the name has neither form, or is too long
      */
     NotifySocket(String name) throws IOException {
         this.address = address(name);
@@ -76,7 +76,11 @@ final class NotifySocket implements AutoCloseable {
         return address;
     }
 
-    /** @throws IOException with a sentence where the message didn't arrive */
+    /**
+     * Sends the lines as one datagram.
+     *
+     * @throws IOException with a sentence where the message didn't arrive
+     */
     void send(String lines) throws IOException {
         byte[] bytes = lines.getBytes(StandardCharsets.UTF_8);
         try (Memory message = new Memory(bytes.length)) {

@@ -9,16 +9,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the service manager that started this process how it is, as sd_notify(3) and sd_watchdog_enabled(3) describe it. Without one
- * every method does nothing. What doesn't arrive is logged once and tried again with {@link #turned}; nothing ever waits.
+ * Reports this process's state to the service manager that started it, as sd_notify(3) and sd_watchdog_enabled(3) describe.
+ * Without a service manager every method does nothing. A message that doesn't arrive is logged once and tried again with
+ * {@link #turned}; nothing ever waits.
  *
- * <p>Threads: any. {@link #turned} is called only by the thread whose standstill is dangerous, after it did its work: a feed from a
+ * <p>Threads: any. {@link #turned} is called only by the thread whose standstill is dangerous, after it did its work. A feed from a
  * timer would go on while that thread hangs.
  */
 public final class Supervisor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Supervisor.class);
 
-    /** How often within the watchdog's time: twice is the least that systemd advises, and one may be late on a busy machine. */
+    /** The number of feeds within the watchdog's time. Two is the least that systemd advises, and a feed may be late on a busy machine. */
     private static final int FEEDS = 4;
 
     private static final int STATUS_LIMIT = 300;
@@ -41,16 +42,16 @@ public final class Supervisor implements AutoCloseable {
         this.watchdogNanos = watchdogNanos;
     }
 
-    /** Nobody to tell. */
+    /** An instance without a service manager, which does nothing. */
     public static Supervisor none() {
         return new Supervisor("", null, 0);
     }
 
     /**
-     * Whoever NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID name.
+     * An instance for the service manager that NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID name.
      *
-     * @param environment of this process
-     * @param pid of this process: a watchdog that is meant for another isn't fed
+     * @param environment this process's environment
+     * @param pid this process's pid: a watchdog that is meant for another process isn't fed
      */
     public static Supervisor of(Map<String, String> environment, long pid) {
         String name = environment.getOrDefault("NOTIFY_SOCKET", "");
@@ -90,7 +91,7 @@ public final class Supervisor implements AutoCloseable {
         return 0;
     }
 
-    /** Somebody is told. */
+    /** True if there is a service manager to report to. */
     public boolean present() {
         return socket != null;
     }
@@ -100,31 +101,34 @@ public final class Supervisor implements AutoCloseable {
         return TimeUnit.NANOSECONDS.toMillis(watchdogNanos);
     }
 
-    /** The process does its work from here on. */
+    /** Reports that the process does its work from here on. */
     public synchronized void ready() {
         ready = true;
         tell(false, 0);
     }
 
-    /** How it is, in one sentence; sent where it is another than before. */
+    /** Reports the process's status in one sentence. The sentence is sent only if it has changed. */
     public synchronized void status(String sentence) {
         String line = sentence.replace('\n', ' ');
         status = line.length() <= STATUS_LIMIT ? line : line.substring(0, STATUS_LIMIT - 3) + "...";
         tell(false, 0);
     }
 
-    /** The thread that must not stand still has done its work. Feeds the watchdog where it is time. */
+    /** Notes that the thread that must not stand still has done its work. Feeds the watchdog if a feed is due. */
     public synchronized void turned(long nowNanos) {
         tell(watchdogNanos > 0 && (!fed || nowNanos - fedNanos >= watchdogNanos / FEEDS), nowNanos);
     }
 
-    /** When the next {@link #turned} is needed; {@link Long#MAX_VALUE} where none is, or it is overdue and nothing but work helps. */
+    /**
+     * The time when the next {@link #turned} is needed. {@link Long#MAX_VALUE} if no call is needed, or the call is overdue and nothing
+     * but work helps.
+     */
     public synchronized long dueNanos(long nowNanos) {
         long due = fedNanos + watchdogNanos / FEEDS;
         return watchdogNanos == 0 || !fed || due - nowNanos <= 0 ? Long.MAX_VALUE : due;
     }
 
-    /** The process was asked to stop and does so. */
+    /** Reports that the process was asked to stop and is stopping. */
     public synchronized void stopping() {
         stopping = true;
         status = "stopping";

@@ -1,4 +1,4 @@
-/** What a service manager is told of this process, in systemd's words. */
+/** Reports on this process to a service manager, in systemd's protocol. */
 @NullMarked
 package org.haarbiter.supervisor;
 

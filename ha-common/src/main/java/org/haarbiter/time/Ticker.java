@@ -6,7 +6,7 @@ package org.haarbiter.time;
  */
 @FunctionalInterface
 public interface Ticker {
-    /** The machine's own: doesn't jump when the wall clock is set, and stands still while the machine is suspended. */
+    /** The machine's monotonic clock. It doesn't jump when the wall clock is set, and stands still while the machine is suspended. */
     Ticker SYSTEM = System::nanoTime;
 
     /** The present moment, in ns. */

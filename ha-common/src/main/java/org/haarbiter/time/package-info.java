@@ -1,4 +1,4 @@
-/** Time as an argument: whoever measures is given its clock. */
+/** Time as an argument: code that measures time is given its clock. */
 @NullMarked
 package org.haarbiter.time;
 

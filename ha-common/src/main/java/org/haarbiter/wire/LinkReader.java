@@ -26,9 +26,9 @@ import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Messages to words. Whatever comes from the network is checked here and nowhere behind: a word that was read is
- * complete, in range, and its positions are written in one form, without what an agent puts around them. One for each connection,
- * since it remembers which position it has read last; for one thread.
+ * Translates wire messages to words. All network input is checked here and nowhere later. A word that was read is complete and in
+ * range. Its positions are written in one form, without what an agent puts around them. Each connection has its own reader, since a
+ * reader remembers the position that it read last. For one thread.
  */
 public final class LinkReader {
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9._:%-]{0," + WireLimits.NAME + "}");
@@ -200,7 +200,7 @@ public final class LinkReader {
     }
 
     /**
-     * Reads a request for a permission.
+     * Reads a peer's request for a lease.
      *
      * @throws WireException naming the first field that isn't as it must be
      */
@@ -220,7 +220,7 @@ public final class LinkReader {
     }
 
     /**
-     * Reads the answer to such a request.
+     * Reads the answer to a peer's request for a lease.
      *
      * @throws WireException naming the first field that isn't as it must be
      */
@@ -290,7 +290,7 @@ public final class LinkReader {
         return lastPosition;
     }
 
-    /** In each way to write a position one of these is before every range or every part. */
+    /** Counts the colons and commas in a position. In every notation one of them comes before each range or part. */
     private static int ranges(String text) {
         int count = 0;
         for (int i = 0; i < text.length(); i++) {
@@ -391,7 +391,7 @@ public final class LinkReader {
         return text;
     }
 
-    /** What is said to people is made fit for their terminals. */
+    /** Checks a text's length. A text for people is also made safe for their terminals. */
     private static String bounded(String field, String text, int limit) throws WireException {
         if (text.length() > limit) {
             throw new WireException(field, text.length() + " characters", "at most " + limit);

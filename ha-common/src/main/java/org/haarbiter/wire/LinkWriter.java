@@ -22,8 +22,8 @@ import org.haarbiter.words.Setup;
 import org.haarbiter.words.Sighting;
 
 /**
- * Words to messages. Sentences for people are cut to {@link WireLimits}, since a long error text must not keep a
- * sighting from being heard; anything else that is too long is refused by the {@link LinkReader} at the other end.
+ * Translates words to wire messages. Sentences for people are cut to {@link WireLimits}, since a long error text must not keep a
+ * sighting from being heard. Anything else that is too long is refused by the {@link LinkReader} at the other end.
  * Stateless; for any thread.
  */
 public final class LinkWriter {
@@ -79,7 +79,7 @@ public final class LinkWriter {
                 .build();
     }
 
-    /** The frame of the answer to such a request. */
+    /** The frame of the answer to a peer's request. */
     public static LinkFrame frame(PeerAnswer answer) {
         return LinkFrame.newBuilder()
                 .setPeerAnswer(PeerAnswerMessage.newBuilder()

@@ -3,11 +3,11 @@ package org.haarbiter.wire;
 import org.haarbiter.words.Printable;
 
 /**
- * A message that breaks the rules of the link. The exception's names the field, its value and what it must be. The value is another
- * host's, and comes into logs: it is cut, and writes no line of its own there.
+ * A message that breaks the rules of the link. The exception's text names the field, its value and what it must be. The value comes
+ * from another host and goes into logs, so it is cut, and can't start a line of its own there.
  */
 public final class WireException extends Exception {
-    /** With the whole sentence. */
+    /** Creates the exception from a whole sentence. */
     public WireException(String sentence) {
         super(Printable.of(
                 sentence.length() > WireLimits.SENTENCE

@@ -2,29 +2,29 @@ package org.haarbiter.wire;
 
 /** How large the parts of a message may be. Lengths are in UTF-16 characters. */
 public final class WireLimits {
-    /** A frame without its length, in bytes. */
+    /** The longest frame, not counting its length prefix, in bytes. */
     public static final int FRAME_BYTES = 1 << 20;
-    /** A frame between the agents of a group: a name, some numbers and a sentence. */
+    /** The longest frame between the agents of a group. It holds a name, some numbers and a sentence. */
     public static final int PEER_FRAME_BYTES = 8 << 10;
-    /** Fields of a frame, those of its parts counted. The longest lists that are allowed make some 2,500. */
+    /** The most fields in a frame, nested fields included. The longest lists that are allowed make some 2,500. */
     public static final int FIELDS = 5_000;
-    /** Names of groups, members, sites, engines; identities; versions. */
+    /** The longest name of a group, member, site or engine, and the longest identity or version. */
     public static final int NAME = 255;
-    /** A sentence for people. Longer ones are cut by the sender. */
+    /** The longest sentence for people. Longer ones are cut by the sender. */
     public static final int SENTENCE = 2000;
-    /** Sentences in a list. Further ones are left out by the sender. */
+    /** The most sentences in a list. Further ones are left out by the sender. */
     public static final int SENTENCES = 32;
-    /** A position. Two of them and all sentences fit into a frame. */
+    /** The longest position. Two positions and all sentences fit into a frame. */
     public static final int POSITION = 200_000;
-    /** Ranges of a position: of a server's usual numbers no more fit into that length. */
+    /** The most ranges in a position. With a server's usual numbers, no more fit into the longest position. */
     public static final int RANGES = 10_000;
 
-    /** Members of a group whose permission a primary may need. */
+    /** The most members of a group whose agreement a primary may need for a lease. */
     public static final int PEERS = 64;
     /** The longest lease that may be asked for, in ms; as the settings allow. */
     public static final int LEASE_MILLIS = 600_000;
 
-    /** Nodes of a cluster. */
+    /** The most nodes of a cluster. */
     public static final int NODES = 256;
 
     private WireLimits() {}

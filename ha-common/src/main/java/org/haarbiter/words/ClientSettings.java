@@ -9,14 +9,17 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Settings of all engines that clients rely on, and nobody replicates. Where a replica has others than its primary, statements fail or mean
- * something else after a switch, and nobody thinks of the settings then. Stateless.
+ * Compares the settings, of all engines, that clients rely on and that aren't replicated. If a replica's differ from its primary's,
+ * statements fail or mean something else after a switch. Nobody thinks of the settings then. Stateless.
  */
 final class ClientSettings {
-    /** So many times fewer clients than on the primary are told. The agent of a primary may double its limit for a while. */
+    /**
+     * A replica's client limit is reported if the primary's is more than this many times as high. The agent of a primary may double its
+     * limit for a while.
+     */
     private static final int FEWER = 2;
 
-    /** A replica that has these otherwise refuses clients once it is the primary, or loses what they take for written. */
+    /** The vital settings. A replica that differs in these refuses clients once it is the primary, or loses data they take for written. */
     private static final Set<String> VITAL = Set.of(
             "autocommit",
             "completion_type",
@@ -33,7 +36,7 @@ final class ClientSettings {
             "have_ssl",
             "tls_version");
 
-    /** With less of it, statements fail that the primary takes. */
+    /** The settings that must be at least as high as the primary's. With a lower value, statements fail that the primary takes. */
     private static final Set<String> AT_LEAST = Set.of(
             "max_allowed_packet",
             "wait_timeout",
@@ -45,7 +48,7 @@ final class ClientSettings {
             "proto-max-bulk-len",
             "client-query-buffer-limit");
 
-    /** The same, and 0 stands for no limit. */
+    /** The settings that must be at least as high as the primary's, and in which 0 stands for no limit. */
     private static final Set<String> AT_LEAST_OR_0 = Set.of(
             "default_password_lifetime",
             "max_user_connections",
@@ -55,14 +58,14 @@ final class ClientSettings {
             "maxmemory-clients",
             "timeout");
 
-    /** Commits wait for so long. */
+    /** The settings that must be no higher than the primary's: they are times for which commits wait. */
     private static final Set<String> AT_MOST = Set.of("binlog_commit_wait_usec", "binlog_group_commit_sync_delay");
 
-    /** Nobody can change these while the server runs. */
+    /** The settings that can't be changed while the server runs. */
     private static final Set<String> OF_START =
             Set.of("have_ssl", "skip_name_resolve", "innodb_rollback_on_timeout", "disabled_storage_engines");
 
-    /** An agent tells what its server says, and people paste what is told here: nothing else stands in a statement. */
+    /** The only characters allowed in a suggested statement. An agent passes on what its server says, and operators paste the statements. */
     private static final Pattern HARMLESS = Pattern.compile("[\\w ,.:/=+-]*");
 
     private static final Pattern PLAIN = Pattern.compile("-?\\d+(\\.\\d+)?|ON|OFF");
@@ -70,10 +73,10 @@ final class ClientSettings {
     private ClientSettings() {}
 
     /**
-     * What clients of the primary would notice here, with what mends it.
+     * The difference that the primary's clients would notice on this replica, with the remedy.
      *
-     * @param name the setting's, as its server has it
-     * @param here another value than there
+     * @param name the setting's name on its server
+     * @param here the replica's value, which differs from the primary's
      * @param primary the name or the address of the server that has the value {@code there}
      * @return null where no client would mind
      */
@@ -181,7 +184,7 @@ final class ClientSettings {
         };
     }
 
-    /** A client of the primary would mind this replica's value once it is connected to that one. */
+    /** True if a client of the primary would mind this replica's value once it is connected to the replica. */
     static boolean matters(String name, String here, String there) {
         if (name.equals("have_ssl") || name.equals("activate_all_roles_on_login")) {
             // A server that has it refuses nobody.
@@ -195,7 +198,11 @@ final class ClientSettings {
         return AT_LEAST.contains(name) ? own < other : !AT_MOST.contains(name) || own > other;
     }
 
-    /** @param databases those that have it otherwise, as {@link Setup#listed} writes them */
+    /**
+     * The sentence about tables or indexes that differ from the primary's; null if no database differs.
+     *
+     * @param databases the databases that differ, as {@link Setup#listed} writes them
+     */
     private static @Nullable String unlike(String what, String statement, String databases, String primary) {
         String others = names(databases);
         return others.isEmpty()
@@ -204,7 +211,7 @@ final class ClientSettings {
                         + " there and here; hactl rebuild gives it a copy of all";
     }
 
-    /** Of a list as {@link Setup#listed} writes it. */
+    /** The names in a list that {@link Setup#listed} wrote. */
     private static String names(String list) {
         return Arrays.stream(list.split(",", -1))
                 .map(each -> each.split(" ", 2)[0])
@@ -221,7 +228,7 @@ final class ClientSettings {
                 : sql(Setup.TIME_ZONE, there.split(" ", 2)[0]);
     }
 
-    /** What was loaded there, and is neither loaded nor built in here. */
+    /** The plugins that were loaded on the primary, and are neither loaded nor built in on the replica. */
     private static String plugins(String here, String there) {
         return Arrays.stream(there.split(",", -1))
                 .filter(plugin -> !plugin.endsWith("=") && !("," + here).contains("," + plugin.split("=", 2)[0] + "="))
@@ -241,7 +248,7 @@ final class ClientSettings {
                         : sql(Setup.MODES, there));
     }
 
-    /** Names of MySQL and MariaDB have underscores, those of Redis hyphens. */
+    /** The remedy for a setting, chosen by its name: names of MySQL and MariaDB have underscores, names of Redis have hyphens. */
     private static String mend(String name, String value) {
         if (OF_START.contains(name)) {
             return name.equals("have_ssl")
@@ -265,7 +272,7 @@ final class ClientSettings {
                 : "set it as there";
     }
 
-    /** What only the first list has, in its order. */
+    /** The items that only the first list has, in its order. */
     private static String without(String all, String others) {
         List<String> known = List.of(others.split(",", -1));
         return String.join(

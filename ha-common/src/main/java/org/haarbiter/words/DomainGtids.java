@@ -8,19 +8,19 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * A MariaDB position: for each replication domain the newest GTID of each server that is known to be in the history, written
+ * A MariaDB position: for each replication domain, the newest GTID of each server that is known to be in the history. It is written
  * {@code domain-server-sequence,...}, as {@code gtid_binlog_state} has it. Within a domain the history is one line of growing
- * sequence numbers, so whoever has another's newest GTID has everything before it too. The sequence number alone doesn't
- * show that: where two servers both wrote, the one with the larger number may lack what the other has.
+ * sequence numbers. So a server that has another's newest GTID has everything before it too. The sequence number alone doesn't
+ * show that: if two servers both wrote, the server with the larger number may lack what the other has.
  *
- * <p>Who was provisioned from a backup doesn't know the servers that wrote before it. Then what it has is underestimated.
+ * <p>A server provisioned from a backup doesn't know the servers that wrote before it. Its position then understates what it has.
  */
 public final class DomainGtids implements Position {
     private static final Pattern GTID = Pattern.compile("\\d{1,10}-\\d{1,10}-\\d{1,18}");
 
     private static final Pattern SERVER = Pattern.compile("\\d{1,10}");
 
-    /** By domain, then by server. */
+    /** The sequence numbers by domain, then by server. */
     private final TreeMap<Long, TreeMap<Long, Long>> sequences;
 
     private DomainGtids(TreeMap<Long, TreeMap<Long, Long>> sequences) {
@@ -46,7 +46,7 @@ public final class DomainGtids implements Position {
         return new DomainGtids(sequences);
     }
 
-    /** For each domain and server the newer of the two. */
+    /** The union of both positions: for each domain and server the newer GTID of the two. */
     public DomainGtids plus(DomainGtids other) {
         TreeMap<Long, TreeMap<Long, Long>> union = new TreeMap<>();
         sequences.forEach((domain, servers) -> union.put(domain, new TreeMap<>(servers)));
@@ -57,7 +57,7 @@ public final class DomainGtids implements Position {
         return new DomainGtids(union);
     }
 
-    /** The place before the newest GTID of each domain, by the numbers alone; a domain that begins with it is left out. */
+    /** The position before the newest GTID of each domain, by the numbers alone. A domain that begins with that GTID is left out. */
     public DomainGtids before() {
         TreeMap<Long, TreeMap<Long, Long>> places = new TreeMap<>();
         sequences.forEach((domain, servers) -> {
@@ -92,8 +92,8 @@ public final class DomainGtids implements Position {
     }
 
     /**
-     * By the numbers alone, as a source compares: who was made from a backup doesn't know all servers that wrote before it, and needs
-     * only what came since.
+     * Compares by the sequence numbers alone, as a source does. A server made from a backup doesn't know all servers that wrote before
+     * it, and needs only what came since.
      */
     @Override
     public boolean reaches(Position purged) {
@@ -104,7 +104,7 @@ public final class DomainGtids implements Position {
         });
     }
 
-    /** The newest GTID of each domain of which the other isn't known to have it. */
+    /** The newest GTID of each domain, unless the other position is known to have that GTID. */
     @Override
     public DomainGtids minus(Position other) {
         DomainGtids set = comparable(other);
@@ -119,7 +119,7 @@ public final class DomainGtids implements Position {
         return new DomainGtids(rest);
     }
 
-    /** The newest GTIDs of servers of which the other knows older ones only: its history went on from there without them. */
+    /** The newest GTIDs of servers of which the other position knows only older GTIDs. The other history went on from there without them. */
     @Override
     public DomainGtids contradicting(Position other) {
         DomainGtids set = comparable(other);
@@ -135,7 +135,7 @@ public final class DomainGtids implements Position {
         return new DomainGtids(unknown);
     }
 
-    /** Whole domains may be deleted by an operator: nothing follows from that. */
+    /** The GTIDs that the later position has lost. A missing domain proves nothing, since an operator may delete whole domains. */
     @Override
     public DomainGtids forgottenBy(Position later) {
         return contradicting(later);
@@ -170,7 +170,7 @@ public final class DomainGtids implements Position {
                 "position: '" + other + "' (must be a MariaDB position to be compared with one)");
     }
 
-    /** Counts sequence numbers: of each domain at least one where its newest is lacking. */
+    /** Counts the sequence numbers that the other position lacks: at least one for each domain whose newest GTID it lacks. */
     @Override
     public long beyond(Position other) {
         long count = 0;

@@ -50,14 +50,14 @@ public record Endpoint(String host, int port) implements Comparable<Endpoint> {
     }
 
     /**
-     * Whether only this machine reaches it, by its looks: a name's addresses may be other ones tomorrow. No getter by its name: those
-     * are written into the log.
+     * True if the host is written as a loopback address, which only this machine reaches. Names aren't resolved: their addresses may
+     * change tomorrow. The method isn't named like a getter, since getters are written into the log.
      */
     public boolean onLoopback() {
         return host.matches("127(\\.\\d{1,3}){3}|::1|localhost");
     }
 
-    /** Whether the host is an IP address and not a name, by its looks. */
+    /** True if the host is written as an IP address and not as a name. */
     public boolean numeric() {
         return host.indexOf(':') >= 0 || host.chars().allMatch(c -> c == '.' || (c >= '0' && c <= '9'));
     }

@@ -6,19 +6,19 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * What speaks for or against a server as a primary beyond its present state. Its agent finds it out while the server is a
- * replica, so that an operator reads it before a failure and not in one.
+ * The facts for or against a server as a primary, beyond its present state. Its agent finds them out while the server is a
+ * replica, so that an operator reads them before a failure and not during one.
  *
  * @param obstacles why the server couldn't do a primary's work, one sentence each, with the statement that mends it. While there is
- *     one, the server isn't promoted by itself
+ *     an obstacle, the server isn't promoted automatically
  * @param unreached the members of the group that a replica beside this agent couldn't follow, by name
- * @param purged what the server can't hand out to a replica any more, in the engine's own form; empty where it has all, or that isn't
- *     known
- * @param lostMillis after the server's last restart its data lacks at most what was written in so many ms before; 0 where it lacks
- *     nothing, -1 where that isn't known
+ * @param purged the history that the server can't hand out to a replica any more, in the engine's own form; empty if it has all, or
+ *     that isn't known
+ * @param lostMillis the longest span of writes before the server's last restart that its data may lack, in ms; 0 if it lacks
+ *     nothing, -1 if that isn't known
  * @param empty the server holds no data
- * @param refusesReaders clients who only read are refused, so that none should be sent there; it can be promoted all the same
- * @param setup what should be as on the primary, and isn't replicated
+ * @param refusesReaders the server refuses read-only clients, so none should be sent there; it can be promoted all the same
+ * @param setup the accounts and settings that should be as on the primary, and aren't replicated
  */
 public record Fitness(
         List<String> obstacles,
@@ -29,7 +29,7 @@ public record Fitness(
         boolean refusesReaders,
         Setup setup) {
 
-    /** In a command that mends a server, as an engine writes it, which doesn't know the names. */
+    /** The placeholder for the group and member in a command that mends a server. The engine that writes it doesn't know these names. */
     private static final String NAMES = "GROUP MEMBER";
 
     /** The command that mends a server that must be rebuilt and doesn't follow. */
@@ -44,7 +44,7 @@ public record Fitness(
         unreached = Collections.unmodifiableSortedMap(new TreeMap<>(unreached));
     }
 
-    /** Of a server that takes readers, and whose setup isn't compared. */
+    /** The fitness of a server that takes readers, and whose setup isn't compared. */
     public Fitness(
             List<String> obstacles,
             SortedMap<String, Unreached> unreached,
@@ -54,12 +54,12 @@ public record Fitness(
         this(obstacles, unreached, purged, lostMillis, empty, false, Setup.UNKNOWN);
     }
 
-    /** The same with other obstacles. */
+    /** A copy with other obstacles. */
     public Fitness withObstacles(List<String> others) {
         return new Fitness(others, unreached, purged, lostMillis, empty, refusesReaders, setup);
     }
 
-    /** The same with the names in the commands that it tells of. */
+    /** A copy with the group's and member's names filled into the commands of its obstacles. */
     public Fitness named(String group, String member) {
         return obstacles.isEmpty()
                 ? this
@@ -68,17 +68,17 @@ public record Fitness(
                         .toList());
     }
 
-    /** The same with other members that can't be followed from here. */
+    /** A copy with another set of members that can't be followed from here. */
     public Fitness withUnreached(SortedMap<String, Unreached> others) {
         return new Fitness(obstacles, others, purged, lostMillis, empty, refusesReaders, setup);
     }
 
-    /** The same with what is known of the server's setup. */
+    /** A copy with this setup of the server. */
     public Fitness withSetup(Setup other) {
         return new Fitness(obstacles, unreached, purged, lostMillis, empty, refusesReaders, other);
     }
 
-    /** The same, of a server that refuses readers or doesn't. */
+    /** A copy that says whether the server refuses readers. */
     public Fitness withRefusesReaders(boolean refuses) {
         return new Fitness(obstacles, unreached, purged, lostMillis, empty, refuses, setup);
     }

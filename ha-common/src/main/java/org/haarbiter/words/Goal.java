@@ -6,21 +6,21 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The whole wish for one member. Losing or repeating one costs nothing: the next says it all again.
+ * The complete wanted state of one member. Losing or repeating a goal costs nothing: the next goal says it all again.
  *
- * @param term the master's Raft term; an agent accepts only what is not older than the newest it has seen
- * @param epoch the group's fencing number; likewise
+ * @param term the master's Raft term; an agent accepts no goal whose term is older than the newest it has seen
+ * @param epoch the group's fencing number; an agent accepts no goal whose epoch is older than the newest it has seen
  * @param role what the member shall be
- * @param source whom a {@link Role#REPLICA} follows; null otherwise
+ * @param source the server that a {@link Role#REPLICA} follows; null otherwise
  * @param upTo the position a {@link Role#PRIMARY} must have applied before it opens writes; empty for none. With a
- *     {@link Role#REPLICA} it means that a planned switch waits for the moment at which this one holds what the primary does, and
- *     with {@link Role#REBUILT} that a copy must hold this, which can't be had in another way
+ *     {@link Role#REPLICA} it means that a planned switch waits until this replica holds what the primary does. With
+ *     {@link Role#REBUILT} it means that a copy must hold this position, which can't be had in another way
  * @param leaseMillis how long a primary may write after it sent the heartbeat that was answered; 0 for other roles
  * @param acknowledgers how many acknowledgements each commit of a primary waits for; 0 for none
  * @param acknowledges a replica acknowledges what it receives
- * @param primaryPosition what the primary was last seen to hold; a replica that lost acknowledged input at a restart is
- *     complete again once it covers this; empty where unknown
- * @param peers who may let a primary go on when no master does
+ * @param primaryPosition the primary's position as last seen; empty where unknown. A replica that lost acknowledged input at a
+ *     restart is complete again once it covers this position
+ * @param peers the members that may extend a primary's lease when no master does
  * @param reason the sentence an operator reads
  * @param others where the group's other members serve, by name: the agent tries once in a while whether a replica could follow them
  */
@@ -71,7 +71,7 @@ public record Goal(
                 Collections.emptySortedMap());
     }
 
-    /** The same with these other members. */
+    /** A copy with these other members. */
     public Goal withOthers(SortedMap<String, Endpoint> members) {
         return new Goal(
                 term,

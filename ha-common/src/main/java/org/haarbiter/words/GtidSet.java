@@ -53,7 +53,7 @@ public final class GtidSet implements Position {
         return new GtidSet(sources);
     }
 
-    /** In lower case. Each heartbeat has several, so this is no regular expression. */
+    /** True if the text is a UUID in lower case. Each heartbeat has several UUIDs, so no regular expression is used. */
     private static boolean isUuid(String text) {
         if (text.length() != UUID_LENGTH) {
             return false;

@@ -1,32 +1,32 @@
 package org.haarbiter.words;
 
 /**
- * What a service manager does for a server whose agent has ended or stands still, as far as its agent has evidence of it.
+ * The protection that a service manager gives a server whose agent has ended or stands still, as far as the agent has evidence.
  *
- * @param kind how far it reaches
- * @param withinMillis where both are there, how long after the agent's last sign of life the server is fenced at the latest, in
- *     ms; otherwise 0
+ * @param kind how far the protection reaches
+ * @param withinMillis with both watchdog and stop hook: the longest time from the agent's last sign of life until the server is
+ *     fenced, in ms; otherwise 0
  */
 public record Guard(Kind kind, int withinMillis) {
-    /** Nobody does anything. */
+    /** No protection at all. */
     public static final Guard NONE = new Guard(Kind.NONE, 0);
 
-    /** From nothing to all. */
+    /** The levels of protection, from none to full. */
     public enum Kind {
-        /** Nobody fences. */
+        /** Nothing fences the server. */
         NONE,
         /** An agent that stands still is killed and started again, but nothing fences its server. */
         WATCHDOG,
-        /** The server is fenced when its agent has ended, but one that stands still isn't noticed. */
+        /** The server is fenced when its agent has ended, but an agent that stands still isn't noticed. */
         STOP_HOOK,
-        /** Both, but the server is fenced only after a permission may have ended. */
+        /** Watchdog and stop hook are both there, but the server is fenced only after a lease may have ended. */
         LATE,
-        /** Both, before the permission of an agent ends to whom the masters or its peers have answered up to then. */
+        /** Watchdog and stop hook fence the server before the lease ends, if the masters or peers have answered the agent up to then. */
         IN_TIME,
-        /** Both, within the time that an agent keeps back of each permission: whatever has happened before. */
+        /** Watchdog and stop hook fence the server within the time that an agent keeps back of each lease, whatever has happened before. */
         ALWAYS;
 
-        /** An agent that has ended and one that stands still are both covered. */
+        /** True if both cases are covered: an agent that has ended, and an agent that stands still. */
         public boolean whole() {
             return compareTo(LATE) >= 0;
         }

@@ -1,15 +1,15 @@
 package org.haarbiter.words;
 
-/** What masters and agents must agree on about the end of a lease. */
+/** The rules about the end of a lease that masters and agents must share. */
 public final class Leases {
     private static final long LEAST_CLOSING_MILLIS = 3_000;
 
     private Leases() {}
 
     /**
-     * How long after the end of its lease a primary may still be closing whose commits wait for acknowledgements. It harms nobody
-     * meanwhile: a replica is promoted once enough of them are sealed, and then none of its writes is acknowledged any more. Only a
-     * person who accepts a loss gives that proof up, so there the masters wait for so much longer.
+     * The time after the end of its lease in which a primary may still be closing, if its commits wait for acknowledgements. That
+     * primary does no harm meanwhile. A replica is promoted once enough replicas are sealed, and then none of the old primary's writes
+     * is acknowledged any more. Only an operator who accepts a loss gives up that proof, so then the masters wait this much longer.
      *
      * @param leaseMillis how long a lease lasts, in ms
      */

@@ -2,7 +2,7 @@ package org.haarbiter.words;
 
 /** Makes one line of a sentence that may be long: {@code hactl status} is read at a glance, and {@code hactl why} has it all. */
 public final class OneLine {
-    /** As many characters as a problem has in {@code hactl status} at the most. */
+    /** The most characters that a problem has in {@code hactl status}. */
     public static final int MOST = 160;
 
     private static final String CUT = " ...";
@@ -10,9 +10,10 @@ public final class OneLine {
     private OneLine() {}
 
     /**
-     * The beginning up to a word's end, and the advice at the end: what stands in brackets there, or behind the last colon.
+     * Shortens a sentence to its beginning, up to a word's end, and its closing advice. The advice is the text in brackets at the end,
+     * or after the last colon.
      *
-     * @param before how many characters stand before it in the same line
+     * @param before how many characters stand before the sentence in the same line
      */
     public static String of(String sentence, int before) {
         String line = sentence.replaceAll("\\s+", " ").strip();

@@ -3,15 +3,15 @@ package org.haarbiter.words;
 import java.util.List;
 
 /**
- * Whose permission a primary needs to go on when no master confirms it any more: that of all of these, since any of them may
+ * The members whose agreement a primary needs to go on when no master confirms it any more. All must agree, since any of them may
  * be promoted.
  *
  * @param peers by name
- * @param hold the primary may go on by their permission; false until the log knows that it has this list, and where the policy
- *     is to fence
+ * @param hold true if the primary may go on by their agreement. False until the log knows that the primary has this list, and
+ *     where the policy is to fence
  */
 public record PeerList(List<Peer> peers, boolean hold) {
-    /** Nobody's permission can be asked for. */
+    /** The empty list: no peer can be asked for a lease. */
     public static final PeerList NONE = new PeerList(List.of(), false);
 
     /** Copies the list. */
@@ -19,7 +19,7 @@ public record PeerList(List<Peer> peers, boolean hold) {
         peers = List.copyOf(peers);
     }
 
-    /** Their names. */
+    /** The names of the peers. */
     public List<String> names() {
         return peers.stream().map(Peer::member).toList();
     }

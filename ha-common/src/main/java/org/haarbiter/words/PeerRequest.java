@@ -1,15 +1,15 @@
 package org.haarbiter.words;
 
 /**
- * The agent of a primary that hears no leader asks another agent of its group for a permission to go on.
+ * A request for a lease, which the agent of a primary that hears no leader sends to another agent of its group.
  *
  * @param group the group
  * @param member the primary
  * @param session the asking agent's session
- * @param round grows by one with each time that it asks all of its peers; it counts the lease from when the round began
- * @param epoch under which it writes
- * @param open its server takes writes; false where it asks in order to open it again
- * @param leaseMillis how long the permission shall last from the beginning of the round
+ * @param round grows by one each time that the agent asks all of its peers; the agent counts the lease from the round's beginning
+ * @param epoch the epoch under which the primary writes
+ * @param open true if the primary's server takes writes; false if the agent asks in order to open it again
+ * @param leaseMillis how long the lease shall last from the beginning of the round
  */
 public record PeerRequest(
         String group, String member, long session, long round, long epoch, boolean open, long leaseMillis) {}

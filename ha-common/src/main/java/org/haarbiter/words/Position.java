@@ -8,7 +8,10 @@ import java.util.Collection;
  * canonical order, so that equal positions have equal texts.
  */
 public sealed interface Position permits GtidSet, DomainGtids, ReplicationOffset, StreamOffsets {
-    /** Some hundred ranges of MySQL's: nobody reads more, and no agent must fill a log of sentences with its position. */
+    /**
+     * The longest text of a position in a sentence: some hundred MySQL ranges. Nobody reads more, and no agent must fill a log of
+     * sentences with its position.
+     */
     int LONGEST_WORDS = 2_000;
 
     /**
@@ -19,14 +22,14 @@ public sealed interface Position permits GtidSet, DomainGtids, ReplicationOffset
     boolean covers(Position other);
 
     /**
-     * What this history has and the other lacks, in the engine's own form; empty where the other covers this.
+     * The part of this history that the other lacks, in the engine's own form; empty where the other covers this.
      *
      * @throws IllegalArgumentException where the other is of another kind
      */
     Position minus(Position other);
 
     /**
-     * Whether a server with this history can go on from there as a replica of one that has only what came after the other history.
+     * True if a server with this history can go on as a replica of a source that has purged the given history.
      *
      * @throws IllegalArgumentException where the other is of another kind
      */
@@ -35,8 +38,8 @@ public sealed interface Position permits GtidSet, DomainGtids, ReplicationOffset
     }
 
     /**
-     * Number of transactions in it, as far as the kind can count them (MariaDB: the sum of the sequence numbers); of Redis the bytes
-     * of its replication stream.
+     * The number of transactions in this history, as far as the kind can count them. For MariaDB it is the sum of the sequence numbers,
+     * for Redis the bytes of its replication stream.
      */
     long transactions();
 
@@ -50,10 +53,10 @@ public sealed interface Position permits GtidSet, DomainGtids, ReplicationOffset
     }
 
     /**
-     * What shows that this history isn't a part of the other's although that one {@linkplain #covers covers} it: a server that lost the
-     * end of its log gives the same numbers to other transactions. Empty where nothing shows it.
+     * The evidence that this history isn't a part of the other's, although the other {@linkplain #covers covers} it. A server that lost
+     * the end of its log gives the same numbers to other transactions. Empty if there is no evidence.
      *
-     * @param other what a server has applied whose history is complete up to there; this must be such a position, too
+     * @param other the applied position of a server whose history is complete up to there; this must be such a position, too
      * @throws IllegalArgumentException where the other is of another kind
      */
     default Position contradicting(Position other) {
@@ -61,8 +64,9 @@ public sealed interface Position permits GtidSet, DomainGtids, ReplicationOffset
     }
 
     /**
-     * What a server had by this position and has no more by a later one, for its log was reset: it gives the same numbers to other
-     * transactions from then on. Empty where its history has gone on, and for engines that begin a history of another name then.
+     * The part of this position that a server no longer has at a later position, because its log was reset. The server gives the same
+     * numbers to other transactions from then on. Empty if its history has gone on, and for engines that begin a history of another name
+     * after a reset.
      *
      * @throws IllegalArgumentException where the other is of another kind
      */
@@ -71,12 +75,12 @@ public sealed interface Position permits GtidSet, DomainGtids, ReplicationOffset
     }
 
     /**
-     * The part of this history that clients can have been promised: what these servers wrote, and what the floor has. The rest
-     * came from elsewhere: a statement on a replica, another replication channel. Engines whose positions don't name a writer give all.
+     * The part of this history that clients can have been promised: what these servers wrote, and what the floor has. The rest came
+     * from elsewhere: a statement on a replica, another replication channel. Engines whose positions don't name a writer give all.
      *
-     * @param writers the lasting identities of the servers that may have taken writes. Where one is none that could stand in a position, all
-     *     counts as promised
-     * @param floor what was known to be promised before they did
+     * @param writers the lasting identities of the servers that may have taken writes. If one of them isn't valid in a position, the
+     *     whole history counts as promised
+     * @param floor the position that was known to be promised before these servers took writes
      * @throws IllegalArgumentException where the floor is of another kind
      */
     default Position promisedBy(Collection<String> writers, Position floor) {
@@ -86,7 +90,7 @@ public sealed interface Position permits GtidSet, DomainGtids, ReplicationOffset
     /** True for the position before everything. */
     boolean isEmpty();
 
-    /** For a sentence: as {@code toString} has it, and cut where that is longer than {@link #LONGEST_WORDS}. */
+    /** The position's text for a sentence: as {@code toString} has it, but cut if it is longer than {@link #LONGEST_WORDS}. */
     default String words() {
         return Printable.cut(toString(), LONGEST_WORDS);
     }

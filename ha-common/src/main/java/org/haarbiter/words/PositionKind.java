@@ -26,7 +26,7 @@ public enum PositionKind {
     }
 
     /**
-     * Whether its primary can be made to refuse writes while fewer replicas than so many are attached, as Redis does by
+     * True if a primary of this kind can be made to refuse writes while too few replicas are attached, as Redis does by
      * {@code min-replicas-to-write}.
      */
     public boolean refusesWithoutReplicas() {
@@ -34,14 +34,14 @@ public enum PositionKind {
     }
 
     /**
-     * Members get what the primary wrote from a message stream that outlives it, and not from the primary: whoever has applied all of
-     * the stream lacks nothing, and nobody follows anybody.
+     * True if members get the primary's writes from a message stream that outlives the primary, and not from the primary itself.
+     * A member that has applied the whole stream lacks nothing, and no member follows another.
      */
     public boolean streamed() {
         return this == STREAM_OFFSETS;
     }
 
-    /** Why no group of such servers can be lossless; null where one can. */
+    /** The reason why no group of such servers can be lossless; null if a group can be. */
     public @Nullable String neverLossless() {
         return acknowledgersLimit() == 0 && !streamed()
                 ? "the server acknowledges writes without waiting for replicas, so its group can't be lossless (must be bounded"
@@ -50,7 +50,7 @@ public enum PositionKind {
     }
 
     /**
-     * What so many acknowledgers mean to a client, as part of a sentence.
+     * The meaning of this number of acknowledgers to a client, as part of a sentence.
      *
      * @param count 0 or more
      */
@@ -63,7 +63,7 @@ public enum PositionKind {
                 : "writes are refused with fewer than " + count + (count == 1 ? " replica" : " replicas") + " attached";
     }
 
-    /** What {@link Position#transactions} counts. */
+    /** The unit that {@link Position#transactions} counts. */
     public String unit() {
         return switch (this) {
             case MYSQL_GTID, MARIADB_GTID -> "transactions";
@@ -73,8 +73,8 @@ public enum PositionKind {
     }
 
     /**
-     * A server that follows another without a common history throws its own data away and takes a copy of all of the other's by
-     * itself, as Redis does: what it held must be saved before.
+     * True if a server that follows a source without a common history discards its own data and copies the source's by itself. Redis
+     * does so. The server's data must be saved before.
      */
     public boolean copiedByFollowing() {
         return this == REPLICATION_OFFSET;
@@ -94,7 +94,7 @@ public enum PositionKind {
         };
     }
 
-    /** Positions name transactions, as in MySQL and MariaDB: they show what a server holds, also after a restart. */
+    /** True if positions name transactions, as in MySQL and MariaDB. Such positions show what a server holds, also after a restart. */
     public boolean ofTransactions() {
         return !copiedByFollowing() && !streamed();
     }

@@ -2,13 +2,13 @@ package org.haarbiter.words;
 
 import java.util.regex.Pattern;
 
-/** Texts of others that come to a terminal or a log: none may clear the screen, or write a line of its own there. */
+/** Makes foreign texts safe for a terminal or a log: no text may clear the screen, or write a line of its own there. */
 public final class Printable {
     private static final Pattern RECORD = Pattern.compile("(not an SSL/TLS record): \\p{XDigit}*");
 
     private Printable() {}
 
-    /** The same text with a {@code ?} for each control and formatting character; a line's end is one. */
+    /** The text with a {@code ?} for each control and formatting character, line ends included. */
     public static String of(String text) {
         int first = 0;
         while (first < text.length() && printable(text.charAt(first))) {
@@ -26,7 +26,7 @@ public final class Printable {
         return clean.toString();
     }
 
-    /** The same, but for the ends of lines and tabs, which stay. */
+    /** The text with its control and formatting characters replaced, except line ends and tabs. */
     public static String lines(String text) {
         StringBuilder clean = null;
         for (int i = 0; i < text.length(); i++) {
@@ -39,12 +39,12 @@ public final class Printable {
         return clean == null ? text : clean.toString();
     }
 
-    /** Without the bytes that Netty quotes of somebody who speaks in the clear to a port with TLS: they may hold his token. */
+    /** The text without the bytes that Netty quotes from a client that speaks in the clear to a TLS port. They may hold its token. */
     public static String withoutRecord(String text) {
         return RECORD.matcher(text).replaceAll("$1 (TLS is set at one end only)");
     }
 
-    /** The same text where it has no more characters than this, 4 or more; otherwise its beginning, and dots. */
+    /** The text itself if it is no longer than the limit, which is 4 or more; otherwise its beginning, and dots. */
     public static String cut(String text, int most) {
         if (text.length() <= most) {
             return text;

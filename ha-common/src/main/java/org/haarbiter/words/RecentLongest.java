@@ -9,13 +9,13 @@ public final class RecentLongest {
     private long longest;
     private long longestBefore;
 
-    /** One more, in whatever unit. */
+    /** Adds a measured time, in any unit. */
     public void add(long time, long nowNanos) {
         turn(nowNanos);
         longest = Math.max(longest, time);
     }
 
-    /** The longest; 0 where there was none lately. */
+    /** The longest recent time; 0 if there was none lately. */
     public long longest(long nowNanos) {
         turn(nowNanos);
         return Math.max(longest, longestBefore);

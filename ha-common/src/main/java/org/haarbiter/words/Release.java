@@ -9,13 +9,13 @@ import java.util.regex.Pattern;
  * be the replica of a newer one.
  */
 public record Release(int major, int minor) implements Comparable<Release> {
-    /** MariaDB puts 5.5.5 before its version when it greets a client. */
+    /** The pattern of a version. MariaDB puts 5.5.5 before its version when it greets a client. */
     private static final Pattern VERSION = Pattern.compile("^(?:5\\.5\\.5-)?(\\d{1,6})(?:\\.(\\d{1,6}))?.*");
 
     private static final Comparator<Release> ORDER =
             Comparator.comparingInt(Release::major).thenComparingInt(Release::minor);
 
-    /** Of any text; 0.0 where that doesn't begin with a number. */
+    /** The release in any version text; 0.0 if the text doesn't begin with a number. */
     public static Release of(String version) {
         Matcher numbers = VERSION.matcher(version);
         if (!numbers.matches()) {

@@ -6,24 +6,27 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
- * A Redis position: the history by its replication ID, and how many bytes of its replication stream the server has. Since Redis
- * starts a new history with each promotion and remembers the one that it went on from, a position has up to two parts, the
- * present history first: {@code ID:OFFSET,OLD-ID:OFFSET}, as {@code master_replid:master_repl_offset} and
+ * A Redis position: the history by its replication ID, and how many bytes of its replication stream the server has. Redis starts a
+ * new history with each promotion, and remembers the previous history. So a position has up to two parts, the present history first:
+ * {@code ID:OFFSET,OLD-ID:OFFSET}, as {@code master_replid:master_repl_offset} and
  * {@code master_replid2:second_repl_offset - 1} of {@code INFO replication}.
  *
- * <p>Offsets of histories that have nothing to do with each other say nothing: neither covers the other. That a server went
- * through a history which it has forgotten since can't be seen, so what it has may be underestimated, never overestimated.
+ * <p>Offsets of unrelated histories say nothing: neither covers the other. A history that a server went through and has forgotten
+ * since can't be seen. So the server's data may be underestimated, never overestimated.
  */
 public final class ReplicationOffset implements Position {
     private static final Pattern PART = Pattern.compile("[0-9a-f]{1,40}:(\\d{1,18}-)?\\d{1,18}");
 
-    /** Some 60 histories: of a server that was promoted again and again, a group's log may know a few more than the server. */
+    /**
+     * The longest text of a position: some 60 histories. If a server was promoted again and again, a group's log may know a few more
+     * histories than the server.
+     */
     private static final int LONGEST = 4_000;
 
-    /** The bytes {@code after + 1} to {@code to} of the stream of a history; never none. */
+    /** The bytes {@code after + 1} to {@code to} of the stream of a history; never empty. */
     private record Part(String id, long after, long to) {}
 
-    /** Newest first. */
+    /** The parts of the position, newest first. */
     private final List<Part> parts;
 
     private ReplicationOffset(List<Part> parts) {
@@ -66,7 +69,7 @@ public final class ReplicationOffset implements Position {
         return other.minus(this).isEmpty();
     }
 
-    /** The bytes that this has and the other isn't known to have. */
+    /** The bytes that this position has and the other isn't known to have. */
     @Override
     public ReplicationOffset minus(Position other) {
         if (!(other instanceof ReplicationOffset theirs)) {
@@ -88,7 +91,7 @@ public final class ReplicationOffset implements Position {
         return new ReplicationOffset(rest);
     }
 
-    /** How far it holds a history; 0 where it isn't known to hold any of it. */
+    /** The offset up to which this position holds a history; 0 if it isn't known to hold any of that history. */
     private long reach(String id) {
         return parts.stream()
                 .filter(part -> part.id().equals(id))
@@ -97,7 +100,7 @@ public final class ReplicationOffset implements Position {
                 .orElse(0);
     }
 
-    /** The bytes of the replication stream in it. */
+    /** The number of bytes of the replication stream in this position. */
     @Override
     public long transactions() {
         return parts.stream().mapToLong(part -> part.to() - part.after()).sum();

@@ -1,6 +1,6 @@
 package org.haarbiter.words;
 
-/** What the leader wants a member to be. */
+/** The role that the leader wants a member to have. */
 public enum Role {
     /** Leave the server as it is and report: the group isn't adopted, or the member isn't part of it yet. */
     OBSERVE,
@@ -16,6 +16,6 @@ public enum Role {
     REBUILT,
     /** Refuse new writes but go on feeding replicas: the first step of a planned switch. */
     DRAINED,
-    /** Be killed, as a fault would: a drill. The permission to write isn't renewed. */
+    /** Be killed, as by a fault: a drill. The lease isn't renewed. */
     KILLED
 }

@@ -1,17 +1,17 @@
 package org.haarbiter.words;
 
-/** What an agent can tell of its server. The four ways of not serving are kept apart: each asks for another answer. */
+/** A server's state, as far as its agent can tell. The four ways of not serving are kept apart: each needs a different response. */
 public enum ServerState {
     /** The agent can't tell (wrong credentials, never reached). Never a reason to act. */
     UNKNOWN,
-    /** It answers, and takes commands. */
+    /** The server answers, and takes commands. */
     RUNNING,
-    /** Its process exists and will listen later: initialising, recovering after a crash, loading. */
+    /** The server's process exists and will listen later: initialising, recovering after a crash, loading. */
     STARTING,
-    /** It answers on an open connection but turns clients or writes away: too many connections, full or read-only disk. */
+    /** The server answers on an open connection but turns clients or writes away: too many connections, full or read-only disk. */
     REFUSING,
-    /** Its process exists, connects may succeed, and nothing is answered. */
+    /** The server's process exists and connects may succeed, but nothing is answered. */
     HUNG,
-    /** Its process has ended or is ending: no instruction of it can run any more. */
+    /** The server's process has ended or is ending: none of its instructions can run any more. */
     DEAD
 }

@@ -12,75 +12,75 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * What clients rely on and the engine doesn't replicate: where a replica has it otherwise, they are refused, or served otherwise, once it is
- * the primary.
+ * The accounts and settings that clients rely on and the engine doesn't replicate. A replica that differs in them refuses clients,
+ * or serves them differently, once it is the primary.
  *
- * @param kind digests of accounts can be compared only with those of the same kind; empty where accounts aren't known
- * @param accounts of each account that clients may use, by name, a digest of its passwords and rights
- * @param settings of the server, by name
+ * @param kind the kind of the account digests; only digests of the same kind can be compared. Empty where accounts aren't known
+ * @param accounts a digest of the passwords and rights of each account that clients may use, by name
+ * @param settings the server's settings, by name
  */
 public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<String, String> settings) {
-    /** Accounts, and settings. Whoever has more accounts tells of them all in one digest. */
+    /** The most accounts, and the most settings. A server with more accounts reports them all in one digest. */
     public static final int MOST = 32;
 
-    /** How many databases a Redis server has. A replica that lacks one writes the changes of that one into another. */
+    /** How many databases a Redis server has. A replica that lacks a database writes that database's changes into another. */
     public static final String DATABASES = "databases";
 
-    /** Of Redis: how many bytes clients' data may take; 0 for any number. */
+    /** Redis: the number of bytes that clients' data may take; 0 for no limit. */
     public static final String MEMORY = "maxmemory";
 
-    /** Of Redis: there where a replica holds more than {@link #MEMORY}, which only counts once it is the primary. */
+    /** Redis: a marker that is present if a replica holds more than {@link #MEMORY}. That limit only applies once it is the primary. */
     public static final String OVERFULL = "overfull";
 
-    /** Of Redis: the names of all that is loaded, between commas. */
+    /** Redis: the names of all loaded modules, separated by commas. */
     public static final String MODULES = "modules";
 
-    /** Of Redis: commands that applications use and the server doesn't have, or under another name only, between commas. */
+    /** Redis: the commands that applications use and that the server lacks or has renamed, separated by commas. */
     public static final String RENAMED = "renamed-commands";
 
     /**
-     * Of MySQL and MariaDB: what there is for clients' accounts and tables, between commas, each as {@code plugin_load_add} names it; without a file
-     * where it is built in.
+     * MySQL and MariaDB: the plugins for clients' accounts and tables, separated by commas. Each is written as {@code plugin_load_add}
+     * names it; a built-in plugin has no file.
      */
     public static final String PLUGINS = "plugins";
 
-    /** Of MySQL: what was installed by {@code INSTALL COMPONENT} and clients' statements may need, as {@link #listed} writes it. */
+    /** MySQL: the components installed by {@code INSTALL COMPONENT} that clients' statements may need, as {@link #listed} writes them. */
     public static final String COMPONENTS = "components";
 
-    /** Of MySQL and MariaDB: accounts of people and programs on the server's own host, as {@link #listed} writes them. */
+    /** MySQL and MariaDB: the accounts of people and programs on the server's own host, as {@link #listed} writes them. */
     public static final String LOCAL_ACCOUNTS = "local-accounts";
 
-    /** Of MySQL and MariaDB, between commas. */
+    /** MySQL and MariaDB: the SQL modes, separated by commas. */
     public static final String MODES = "sql_mode";
 
-    /** Of MySQL and MariaDB: the zone as it is set, a space, and by how many minutes its time is ahead of UTC now. */
+    /** MySQL and MariaDB: the time zone as it is set, a space, and the minutes by which its time is ahead of UTC now. */
     public static final String TIME_ZONE = "time_zone";
 
-    /** Of MySQL and MariaDB: 1 where time zones can be named, since their tables are filled. */
+    /** MySQL and MariaDB: 1 if time zones can be named, since their tables are filled. */
     public static final String TIME_ZONE_NAMES = "time_zone_names";
 
-    /** Tables that a copy of this server would have without their rows, for an operator to read; not there for none. */
+    /** The tables that a copy of this server would have without their rows, for an operator to read; absent if there are none. */
     public static final String UNCOPIED = "uncopied";
 
     /**
-     * Of MySQL and MariaDB: of each database with tables of InnoDB its name, and how many there are with a digest of their names; as {@link
-     * #listed} writes them. Not there while they change.
+     * MySQL and MariaDB: each database with InnoDB tables, as {@link #listed} writes them. An item has the database's name, the number
+     * of its tables and a digest of their names. Absent while the tables change.
      */
     public static final String TABLES = "tables";
 
-    /** The same of the indexes of these tables, and the columns that each is of. */
+    /** MySQL and MariaDB: the indexes of the InnoDB tables and each index's columns, in the same form as the tables. */
     public static final String INDEXES = "indexes";
 
-    /** Of MySQL: databases that refuse writes, as {@link #listed} writes them. */
+    /** MySQL: the databases that refuse writes, as {@link #listed} writes them. */
     public static final String READ_ONLY = "read-only-databases";
 
-    /** How the {@link #kind} of MySQL and MariaDB accounts begins; another one where digests are made of other things. */
+    /** The prefix of the {@link #kind} of MySQL and MariaDB accounts. It must change when digests are made of other things. */
     private static final String SQL = "sql+login ";
 
-    /** The digest of an account that has just changed: others may hear of the change a moment later. */
+    /** The digest of an account that has just changed: other members may hear of the change a moment later. */
     private static final String UNSETTLED = "?";
 
-    /** What can't stand in a name of {@link #listed}: it parts them, or isn't for a terminal. */
+    /** The characters that a name in {@link #listed} can't have: separators, and characters unfit for a terminal. */
     private static final Pattern UNLISTED = Pattern.compile("[^\\p{L}\\p{N}_$-]");
 
     /** Nothing is known. */
@@ -93,10 +93,10 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
     }
 
     /**
-     * Of these accounts only.
+     * A setup with these accounts and no settings.
      *
-     * @param digests any number of them, by name
-     * @param whole makes one digest of them all, for where there are too many
+     * @param digests the digests of any number of accounts, by name
+     * @param whole makes one digest of all accounts, if there are too many
      */
     public static Setup ofAccounts(String kind, SortedMap<String, String> digests, UnaryOperator<String> whole) {
         SortedMap<String, String> told = digests.size() <= MOST
@@ -105,12 +105,12 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
         return new Setup(kind, told, Collections.emptySortedMap());
     }
 
-    /** The {@link #kind} of accounts of a MySQL or MariaDB server of this version. Others have other rights. */
+    /** The {@link #kind} of accounts of a MySQL or MariaDB server of this version. Other releases have other rights. */
     public static String sqlKind(String version) {
         return SQL + Release.of(version);
     }
 
-    /** The same, where no account and no table is compared that was otherwise before. */
+    /** A copy in which accounts and tables that have changed since the earlier setup aren't compared. */
     public Setup settledSince(Setup before) {
         TreeMap<String, String> settled = new TreeMap<>(accounts);
         settled.replaceAll((name, digest) -> digest.equals(before.accounts.get(name)) ? digest : UNSETTLED);
@@ -124,9 +124,9 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
     }
 
     /**
-     * The value of a setting that is a list of names with something of each.
+     * The value of a setting that is a list of names, each with a detail.
      *
-     * @param all any number; of more than {@value #MOST} it tells one digest
+     * @param all any number of items; more than {@value #MOST} are written as one digest
      */
     public static String listed(SortedMap<String, String> all) {
         return all.size() <= MOST
@@ -137,14 +137,14 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
                         + Integer.toHexString(all.toString().hashCode());
     }
 
-    /** The same with this setting, too. */
+    /** A copy with this setting added. */
     public Setup with(String name, String value) {
         TreeMap<String, String> more = new TreeMap<>(settings);
         more.put(name, value);
         return new Setup(kind, accounts, more);
     }
 
-    /** This replica holds more than it may as a primary, and not because this primary is full. */
+    /** True if this replica holds more data than it may as a primary, and not because the given primary is full. */
     public boolean tooSmallFor(Setup primary) {
         String here = settings.get(MEMORY);
         String there = primary.settings.get(MEMORY);
@@ -155,9 +155,9 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
     }
 
     /**
-     * How this replica would serve the primary's clients otherwise than that one does.
+     * The ways in which this replica would serve the primary's clients differently from the primary.
      *
-     * @param primary what the server has that is called {@code name}
+     * @param primary the setup of the server that is called {@code name}
      * @return sentences for an operator, each with what to do
      */
     public List<String> differences(Setup primary, String name) {

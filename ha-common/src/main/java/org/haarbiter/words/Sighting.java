@@ -5,7 +5,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an agent last said of its server.
+ * An agent's latest report on its server.
  *
  * @param group the group the member belongs to, from the agent's settings
  * @param member the member's name, unique in its group
@@ -18,14 +18,14 @@ import org.jspecify.annotations.Nullable;
  * @param instance identity of the server process (boot, pid, start time), opaque; empty while unknown. Another value
  *     means that the server was restarted in between
  * @param serverId the server's own lasting identity (MySQL server_uuid, MariaDB server_id); empty while unknown
- * @param version the server's version as it says it
+ * @param version the version that the server reports
  * @param writable a client's write would be accepted now
- * @param source whom the server is configured to follow; null where nobody
- * @param receiving its input from the source is connected and running
+ * @param source the server that this server is configured to follow; null for none
+ * @param receiving the server's input from the source is connected and running
  * @param applying what was received is being applied without error
  * @param received everything the server holds, received or applied; in the engine's own form
- * @param applied everything it has applied
- * @param lagMillis how far behind it is, in ms; -1 where unknown
+ * @param applied everything the server has applied
+ * @param lagMillis the server's lag, in ms; -1 where unknown
  * @param sourceHeardMillis how long ago the source was last heard through replication, in ms; -1 where unknown
  * @param acceptedTerm the master term of the newest goal that was accepted; 0 before the first
  * @param acceptedEpoch the epoch of the newest goal that was accepted; 0 before the first
@@ -34,21 +34,21 @@ import org.jspecify.annotations.Nullable;
  * @param openEpoch the agent opened writes under this epoch and they are open; 0 otherwise
  * @param acknowledgers replicas that acknowledge commits now; -1 where the engine has no such thing
  * @param acknowledgersRequired how many acknowledgements a commit waits for without time limit; 0 where it doesn't wait
- * @param waitingMillis for how long commits have waited for acknowledgements without one going through, in ms; 0 while none waits,
+ * @param waitingMillis how long commits have waited for acknowledgements without one going through, in ms; 0 while none waits,
  *     -1 where that isn't known
  * @param historyComplete everything this server ever acknowledged is in {@code received}; false after a restart that may
- *     have dropped it, until it has caught up
- * @param priority among members that hold the same, who is promoted first: the lowest number, usually 100; 0 where settings forbid its
- *     promotion by itself
- * @param peering permissions among the agents of the group
- * @param rebuilding its data isn't whole, and its positions mean nothing: a copy of another server's is being put in its place
+ *     have dropped it, until the server has caught up
+ * @param priority the order of promotion among members that hold the same data: the lowest number goes first; usually 100. 0 if
+ *     settings forbid automatic promotion
+ * @param peering the leases among the agents of the group
+ * @param rebuilding the server's data is being replaced by a copy of another server's: it isn't whole, and positions mean nothing
  * @param surplus transactions that only this server held and that its agent has saved, as a sentence; empty for none
  * @param guard what a service manager does when the agent ends or stands still
- * @param node the node that the agent is beside, where the member is a cluster of several; null where it is one server. What is said
- *     of the server is said of the cluster then, as this node sees it, but for a {@code state} of dead, hung or starting and the
- *     {@code instance}, which are the node's own
+ * @param node the node beside the agent, if the member is a cluster; null if it is one server. With a cluster, the other components
+ *     describe the cluster as this node sees it. Only a {@code state} of dead, hung or starting and the {@code instance} are the
+ *     node's own
  * @param problems sentences for an operator, each with what to do; shown by {@code hactl status}
- * @param fitness what speaks for or against its promotion
+ * @param fitness the facts for or against the server's promotion
  */
 public record Sighting(
         String group,
@@ -88,10 +88,10 @@ public record Sighting(
         List<String> problems,
         Fitness fitness) {
 
-    /** The {@link #priority} of one that is promoted where nobody else could be. */
+    /** The {@link #priority} of a member that is promoted only if no other member could be. */
     public static final int LAST_PRIORITY = 10_000;
 
-    /** A problem that begins so harms only who uses something that its agent can't see: the group counts as well. */
+    /** The prefix of a problem that harms only users of something that the agent can't see. The group still counts as healthy. */
     public static final String NOTE = "note: ";
 
     /** Copies the list. */
@@ -99,7 +99,7 @@ public record Sighting(
         problems = List.copyOf(problems);
     }
 
-    /** Of a server of which nothing is known against its promotion. */
+    /** The sighting of a server with nothing known against its promotion. */
     public Sighting(
             String group,
             String member,
@@ -175,45 +175,45 @@ public record Sighting(
                 Fitness.UNKNOWN);
     }
 
-    /** Settings allow its promotion by itself. */
+    /** True if the settings allow the member's automatic promotion. */
     public boolean electable() {
         return priority > 0;
     }
 
-    /** The agent's name among all agents of its group: the member's, and of a cluster the node's too. */
+    /** The agent's name among all agents of its group: the member's name, and in a cluster the node's name too. */
     public String agentName() {
         return node == null ? member : member + "/" + node.name();
     }
 
     /**
-     * The agent has reached its server since its own start. Before that its word is about itself only: {@code detail} says why it
-     * doesn't, and nothing follows from it for the server, which may be taking writes.
+     * True if the agent has reached its server since the agent started. Before that the sighting is only about the agent, and
+     * {@code detail} says why it doesn't reach the server. Nothing follows from that for the server, which may be taking writes.
      */
     public boolean reached() {
         return !instance.isEmpty();
     }
 
-    /** The same with other problems. */
+    /** A copy with other problems. */
     public Sighting withProblems(List<String> others) {
         return with(state, detail, instance, acceptedTerm, guard, node, others, fitness);
     }
 
-    /** The same with another fitness. */
+    /** A copy with another fitness. */
     public Sighting withFitness(Fitness other) {
         return with(state, detail, instance, acceptedTerm, guard, node, problems, other);
     }
 
-    /** The same with another guard. */
+    /** A copy with another guard. */
     public Sighting withGuard(Guard other) {
         return with(state, detail, instance, acceptedTerm, other, node, problems, fitness);
     }
 
     /**
-     * What is known of a whole cluster by what one node's agent said.
+     * The sighting of a whole cluster, made from this sighting by one node's agent.
      *
      * @param now the cluster's state
      * @param why one sentence with the evidence; may be empty
-     * @param term the newest master term that all whose words these are have accepted a goal of
+     * @param term the newest master term of which all agents behind this sighting have accepted a goal
      * @param unserving nodes that serve no clients, though the cluster may still count them in
      * @param others sentences for an operator
      * @throws IllegalStateException where the member is one server

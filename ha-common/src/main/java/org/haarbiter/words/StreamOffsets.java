@@ -5,14 +5,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * How far a message stream was applied: for each of its partitions the number of the newest message, written
- * {@code orders-0:1234,orders-1:99}. Within a partition everything before a message comes before it, so whoever has one has all before
- * it. Applying the same messages twice changes nothing, so what a server has beyond another is never in the other's way.
+ * The position in a message stream: for each partition the number of the newest applied message, written
+ * {@code orders-0:1234,orders-1:99}. Messages within a partition are ordered, so a server that has a message has all earlier ones.
+ * Applying the same messages twice changes nothing. So the messages that one server has beyond another never conflict with it.
  */
 public final class StreamOffsets implements Position {
     private static final Pattern OFFSET = Pattern.compile("[^:;\\s]+:\\d{1,18}");
 
-    /** By partition; all at least 1. */
+    /** The offsets by partition; all at least 1. */
     private final TreeMap<String, Long> offsets;
 
     private StreamOffsets(TreeMap<String, Long> offsets) {
@@ -44,7 +44,7 @@ public final class StreamOffsets implements Position {
         return other.minus(this).isEmpty();
     }
 
-    /** The partitions of which this has newer messages, each with its newest. */
+    /** The partitions in which this position has newer messages than the other, each with its newest. */
     @Override
     public StreamOffsets minus(Position other) {
         TreeMap<String, Long> theirs = offsetsOf(other);
@@ -57,7 +57,7 @@ public final class StreamOffsets implements Position {
         return new StreamOffsets(rest);
     }
 
-    /** How many messages this has and the other lacks. */
+    /** The number of messages that this position has and the other lacks. */
     @Override
     public long beyond(Position other) {
         TreeMap<String, Long> theirs = offsetsOf(other);

@@ -4,20 +4,20 @@ package org.haarbiter.words;
  * Why a replica beside an agent couldn't follow another server of the group.
  *
  * @param reason a sentence with what to do, without any password
- * @param refused the server is there and refuses the account that replicas log in with. No waiting mends that, only a person
+ * @param refused the server is there and refuses the account that replicas log in with. Waiting doesn't mend that; an operator must
  */
 public record Unreached(String reason, boolean refused) {
-    /** Other hosts have a say in the reason. */
+    /** Makes the reason printable, since parts of it come from other hosts. */
     public Unreached {
         reason = Printable.of(reason);
     }
 
-    /** Of a server that isn't there, or not where others look for it. */
+    /** The case of a server that is absent, or isn't at the address where others look for it. */
     public static Unreached away(String reason) {
         return new Unreached(reason, false);
     }
 
-    /** Of a server that refuses the account. */
+    /** The case of a server that refuses the account. */
     public static Unreached refused(String reason) {
         return new Unreached(reason, true);
     }

@@ -2,13 +2,13 @@ package org.haarbiter.lab;
 
 /** The accounts that every database server of the lab has. The passwords guard nothing: the servers listen on loopback. */
 public enum Account {
-    /** May do anything; over TCP as well. */
+    /** The account that may do anything, also over TCP. */
     ROOT("root", "lab-root"),
-    /** What the agent logs in as: the rights it needs and no more. */
+    /** The agent's account, with the rights that it needs and no more. */
     AGENT("ha_agent", "lab-agent"),
-    /** What replicas log in as at their source. */
+    /** The account with which replicas log in at their source. */
     REPLICATION("repl", "lab-repl"),
-    /** The application: everything in the schema {@code app}, nothing else. */
+    /** The application's account: it may do everything in the schema {@code app}, and nothing else. */
     APPLICATION("app", "lab-app");
 
     private final String user;
@@ -19,12 +19,12 @@ public enum Account {
         this.password = password;
     }
 
-    /** Its name on the server. */
+    /** The account's name on the server. */
     public String user() {
         return user;
     }
 
-    /** Its password. */
+    /** The account's password. */
     public String password() {
         return password;
     }

@@ -52,13 +52,13 @@ public final class BindServer implements AutoCloseable {
     }
 
     /**
-     * A primary.
+     * Creates a primary server.
      *
-     * @param directory everything of the server goes there; it is made
-     * @param address an address of 127.0.0.0/8 and a port; it is configured on this machine where it must be
-     * @param zone such as {@code ha.test}
-     * @param key signs updates and transfers
-     * @param secondaries told of each change at once
+     * @param directory the directory for all files of the server; it is created
+     * @param address an address of 127.0.0.0/8 and a port; the address is configured on this machine if necessary
+     * @param zone the zone's name, such as {@code ha.test}
+     * @param key the key that signs updates and transfers
+     * @param secondaries the servers that are notified of each change at once
      */
     public static BindServer primary(
             Path directory, Endpoint address, String zone, ZoneKey key, List<Endpoint> secondaries, Host host) {
@@ -82,7 +82,7 @@ public final class BindServer implements AutoCloseable {
         return new BindServer(directory, address, zone, host, configuration, zoneFile);
     }
 
-    /** A secondary that fetches the zone from any of these. */
+    /** Creates a secondary server that fetches the zone from any of the given primaries. */
     public static BindServer secondary(
             Path directory, Endpoint address, String zone, ZoneKey key, List<Endpoint> primaries, Host host) {
         StringBuilder sources = new StringBuilder();
@@ -115,12 +115,12 @@ public final class BindServer implements AutoCloseable {
                 + "controls { };\n";
     }
 
-    /** Where it answers. */
+    /** The address at which the server answers. */
     public Endpoint address() {
         return address;
     }
 
-    /** The zone that it serves, without the last dot. */
+    /** The server's zone, without the last dot. */
     public String zone() {
         return zone;
     }
@@ -130,12 +130,12 @@ public final class BindServer implements AutoCloseable {
         return process.pid();
     }
 
-    /** Its log. */
+    /** The server's log file. */
     public Path log() {
         return directory.resolve("named.log");
     }
 
-    /** Starts it; its zone and journal of earlier runs are kept. */
+    /** Starts the server. The zone and the journal of earlier runs are kept. */
     public void start() throws IOException {
         Files.createDirectories(directory);
         Files.writeString(directory.resolve("named.conf"), configuration, StandardCharsets.UTF_8);
@@ -146,7 +146,10 @@ public final class BindServer implements AutoCloseable {
         process.start();
     }
 
-    /** BIND asks the kernel which addresses there are, and 127.0.0.1 is the only one of its network that is listed. */
+    /**
+     * Adds the server's address to the loopback interface if necessary. BIND asks the kernel for the addresses, and the kernel lists
+     * only 127.0.0.1 of that network.
+     */
     private void configureAddress() throws IOException {
         if (!host.ownsLoopback()
                 || !address.host().startsWith("127.")
@@ -161,7 +164,7 @@ public final class BindServer implements AutoCloseable {
         }
     }
 
-    /** Waits until it serves the zone; throws with the end of its log when the limit passes. */
+    /** Waits until the server serves the zone. Throws with the end of its log when the limit passes. */
     public void awaitReady(Duration limit) throws IOException {
         long deadline = System.nanoTime() + limit.toNanos();
         while (true) {
@@ -205,7 +208,7 @@ public final class BindServer implements AutoCloseable {
         }
     }
 
-    /** The same with a single question, which a busy machine may leave without an answer. */
+    /** Looks up a name's address with a single query, which a busy machine may leave unanswered. */
     Optional<String> lookUpOnce(String name) throws IOException {
         try {
             return host.call(() -> {
@@ -235,13 +238,13 @@ public final class BindServer implements AutoCloseable {
         process.kill9();
     }
 
-    /** Ends it in order and waits. */
+    /** Stops the server cleanly and waits for its end. */
     public void stop() throws IOException {
         process.terminate();
         process.awaitEnd(Duration.ofSeconds(20));
     }
 
-    /** Kills it, waits for its end and takes away the address that it brought. */
+    /** Kills the server, waits for its end and removes the address that was added for it. */
     @Override
     public void close() throws IOException {
         process.close();

@@ -9,7 +9,7 @@ import java.util.List;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
-/** What all kinds of database server have in common: a child process with a directory of its own. */
+/** The base of all kinds of database server: a child process with a directory of its own. */
 abstract class ChildServer implements DatabaseServer {
 
     private static final int LONGEST_SOCKET_PATH = 107;
@@ -18,10 +18,10 @@ abstract class ChildServer implements DatabaseServer {
     private final ServerProcess process;
 
     /**
-     * A server that isn't started yet.
+     * Creates a server that isn't started yet.
      *
-     * @param command starts it with the file that {@link #configuration(ServerPlan)} names
-     * @param restartCode started again when it ends with this; 0 for never
+     * @param command the command that starts the server with the file that {@link #configuration(ServerPlan)} names
+     * @param restartCode the exit code after which the server is started again; 0 for never
      */
     ChildServer(ServerPlan plan, List<String> command, int restartCode) {
         this.plan = plan;
@@ -53,10 +53,10 @@ abstract class ChildServer implements DatabaseServer {
     abstract void makeData() throws IOException;
 
     /**
-     * Asks it something as root.
+     * Probes the server as root.
      *
-     * @return why it doesn't answer yet; null where it does
-     * @throws IOException where it never will
+     * @return the reason why the server doesn't answer yet; null if it answers
+     * @throws IOException if the server will never answer
      */
     abstract @Nullable Exception unready() throws IOException;
 
@@ -124,7 +124,7 @@ abstract class ChildServer implements DatabaseServer {
         start();
     }
 
-    /** An agent's disk canary may write its file into the directory meanwhile. */
+    /** Deletes the data directory, with retries: an agent's disk canary may write its file into the directory meanwhile. */
     private void deleteData() throws IOException {
         for (int attempt = 1; Files.exists(dataDir()); attempt++) {
             try {

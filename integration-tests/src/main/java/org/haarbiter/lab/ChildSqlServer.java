@@ -9,12 +9,12 @@ import java.sql.Statement;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What MySQL and MariaDB have in common: programs beside the server, and JDBC. */
+/** The base of MySQL and MariaDB servers: programs beside the server, and JDBC. */
 abstract class ChildSqlServer extends ChildServer implements SqlServer {
 
     private static final int ACCESS_DENIED = 1045;
 
-    /** What a server ends with that wants to be started again, as after CLONE. */
+    /** The exit code of a server that wants to be started again, as after CLONE. */
     private static final int RESTART_ME = 16;
 
     private static final int NUMBERS_PER_GENERATION = 1_000;
@@ -113,7 +113,7 @@ abstract class ChildSqlServer extends ChildServer implements SqlServer {
         }
     }
 
-    /** {@link #asRoot} for who knows of no SQL. */
+    /** Calls {@link #asRoot} for callers that don't handle SQL exceptions. */
     void byHand(String... statements) throws IOException {
         try {
             asRoot(statements);

@@ -15,7 +15,7 @@ final class Commands {
 
     private Commands() {}
 
-    /** Runs the command; what it printed is in the exception when it fails. */
+    /** Runs the command. If it fails, the exception contains its output. */
     static String run(List<String> command, String input) throws IOException {
         Path output = Files.createTempFile("ha-lab-", ".out");
         try {

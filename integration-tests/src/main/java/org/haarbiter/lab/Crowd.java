@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.words.Endpoint;
 
-/** A client that opens connections to a server, as an application's, and keeps them. Threads: one. */
+/** A client that opens connections to a server as the application, and keeps them. Threads: one. */
 public final class Crowd implements AutoCloseable {
 
     private static final int LIMIT_MILLIS = 2_000;
@@ -13,7 +13,7 @@ public final class Crowd implements AutoCloseable {
 
     private Crowd() {}
 
-    /** Opens connections until the server takes no more of them, at most so many. */
+    /** Opens connections until the server takes no more, or until the given maximum is reached. */
     public static Crowd before(DataClient client, Endpoint server, int most, Host host) throws DataClient.Failure {
         Crowd crowd = new Crowd();
         try {
@@ -41,12 +41,12 @@ public final class Crowd implements AutoCloseable {
         return this;
     }
 
-    /** How many it keeps. */
+    /** The number of connections that the crowd keeps. */
     public int size() {
         return connections.size();
     }
 
-    /** Closes them all. */
+    /** Closes all connections. */
     @Override
     public void close() {
         for (DataClient.Session connection : connections) {

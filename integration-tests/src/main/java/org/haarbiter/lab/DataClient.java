@@ -7,24 +7,24 @@ import org.haarbiter.lab.HistoryCheck.Writer;
 import org.haarbiter.words.Endpoint;
 
 /**
- * How {@link WriteLoad} and {@link ReadLoad} speak with servers of one kind. Threads: any; a session belongs to one, but for its
- * abort.
+ * The client through which {@link WriteLoad} and {@link ReadLoad} speak with servers of one kind. Threads: any. A session belongs
+ * to one thread, but any thread may abort it.
  */
 public interface DataClient {
 
-    /** By JDBC, into {@code app.writes}. */
+    /** A client that writes by JDBC into {@code app.writes}. */
     static DataClient jdbc() {
         return new JdbcDataClient();
     }
 
-    /** A sorted set in Redis; a write counts as acknowledged as soon as the primary says so. */
+    /** A client that writes to a sorted set in Redis. A write counts as acknowledged as soon as the primary says so. */
     static DataClient redis() {
         return new RedisDataClient(0, 0);
     }
 
     /**
-     * A sorted set in Redis; a write counts as acknowledged when so many replicas say that they have it. When they don't say so in time,
-     * it is unknown what becomes of it.
+     * A client that writes to a sorted set in Redis. A write counts as acknowledged when the given number of replicas confirm it. If
+     * they don't confirm it in time, its outcome is unknown.
      *
      * @param replicas at least 1
      * @param waitMillis 1 or more, and less than the limit for an answer
@@ -37,31 +37,31 @@ public interface DataClient {
         return new RedisDataClient(replicas, waitMillis);
     }
 
-    /** Documents in one of these Elasticsearch clusters, each appended to the stream first. */
+    /** A client that writes documents to one of the given Elasticsearch clusters. It appends each document to the stream first. */
     static DataClient elasticsearch(MessageStream stream, List<ElasticsearchCluster> clusters) {
         return new ElasticsearchDataClient(stream, List.copyOf(clusters));
     }
 
     /**
-     * Between two attempts, in ms. A client that asks more often takes the processor from the servers that it waits for: both are on this
-     * machine. One that asks less often adds its pause to the outage.
+     * The pause between two attempts, in ms. A shorter pause takes the processor from the servers that the client waits for, since both
+     * are on this machine. A longer pause adds to the outage.
      */
     default int retryMillis() {
         return 5;
     }
 
-    /** The address by which a server is told from others: of a cluster's node that of its cluster. */
+    /** The address that identifies a server's member. For a node of a cluster this is the cluster's address. */
     default Endpoint member(Endpoint server) {
         return server;
     }
 
-    /** Logs in to a server as the application. Both limits in milliseconds, at least 1. */
+    /** Logs in to a server as the application. Both timeouts are in milliseconds, at least 1. */
     Session connect(Endpoint server, int connectTimeoutMillis, int socketTimeoutMillis) throws Failure;
 
     /** The numbers from {@code first} on that a server holds, asked as root. */
     Set<Long> written(DatabaseServer server, long first) throws IOException;
 
-    /** What a server holds in all, in words that are the same where two hold the same, asked as root. */
+    /** A summary of all data of a server, queried as root. Two servers with the same data have the same summary. */
     String summary(DatabaseServer server) throws IOException;
 
     /** One connection. */
@@ -70,26 +70,26 @@ public interface DataClient {
         /** Writes a number that was never written before; returns when that is acknowledged. */
         void write(long id) throws Failure;
 
-        /** The largest number that was written of each of these, in one look; 0 for none. */
+        /** The largest written number of each given writer, read in one query; 0 for none. */
         List<Long> newest(List<Writer> writers) throws Failure;
 
-        /** Asks for something that a server at work refuses. */
+        /** Sends a request that a working server refuses. */
         void rehearseRefusal() throws Failure;
 
         /** Whether the server still answers, within a second or the session's own limit; false when it doesn't. */
         boolean answers() throws Failure;
 
-        /** Gives it up without a goodbye, which a frozen server would never answer. */
+        /** Drops the connection without a goodbye, which a frozen server would never answer. */
         void abort() throws Failure;
     }
 
-    /** What an unacknowledged request came to. */
+    /** The outcome of an unacknowledged request. */
     enum Kind {
-        /** The server's answer is no: it did nothing. The connection can be used again. */
+        /** The server refused the request and did nothing. The connection can be used again. */
         REFUSED,
-        /** The server has it, and may lose it. The connection can be used again. */
+        /** The server has the write, but may lose it. The connection can be used again. */
         UNKNOWN,
-        /** The connection is of no more use; what became of the request isn't known. */
+        /** The connection is unusable, and the outcome of the request is unknown. */
         BROKEN
     }
 

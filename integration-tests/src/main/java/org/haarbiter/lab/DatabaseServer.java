@@ -6,33 +6,33 @@ import java.time.Duration;
 import org.haarbiter.words.Endpoint;
 
 /**
- * A real database server. It starts fenced, as the arbiter wants it: it takes no writes and follows nobody; each start, also
- * one after a kill. Threads: any.
+ * A real database server. It starts fenced, as the arbiter requires: it takes no writes and follows no source. That holds for each
+ * start, also after a kill. Threads: any.
  */
 public interface DatabaseServer extends AutoCloseable {
 
-    /** Name in messages and of its directory. */
+    /** The server's name, used in messages and for its directory. */
     String name();
 
-    /** Where clients connect. */
+    /** The address to which clients connect. */
     Endpoint address();
 
-    /** Its Unix socket; throws {@link UnsupportedOperationException} where its kind has none. */
+    /** The server's Unix socket. Throws {@link UnsupportedOperationException} if this kind of server has none. */
     Path socket();
 
-    /** Its data directory. */
+    /** The server's data directory. */
     Path dataDir();
 
-    /** Its error log. */
+    /** The server's error log. */
     Path errorLog();
 
-    /** The pid of the server process itself; of a cluster, of its first node's. */
+    /** The pid of the server process itself; for a cluster, the pid of its first node. */
     long pid();
 
     /** Whether the process exists; true also while it is frozen. */
     boolean isAlive();
 
-    /** Starts the process and returns at once; the first time, after the data directory was made. */
+    /** Starts the process and returns at once. The first start creates the data directory before that. */
     void start() throws IOException;
 
     /** Kills the process if it runs, waits for its end and starts it again. */
@@ -53,22 +53,25 @@ public interface DatabaseServer extends AutoCloseable {
     /** Sends SIGCONT. */
     void thaw();
 
-    /** Waits until it answers root; throws with the end of its error log when it ends or the limit passes. */
+    /** Waits until the server answers root. Throws with the end of its error log if the server ends or the limit passes. */
     void awaitReady(Duration limit) throws IOException;
 
     /** Waits until the process is gone; throws when the limit passes. */
     void awaitEnd(Duration limit) throws IOException;
 
-    /** Tells it whom to follow, as a DBA does before the arbiter adopts it; where the server can be told without starting. */
+    /**
+     * Configures the server's source, as a DBA does before the arbiter adopts the server. This applies only to servers whose source can
+     * be set without starting replication.
+     */
     void provisionReplicaOf(DatabaseServer source) throws IOException;
 
-    /** Makes it the open primary by hand, without arbiter: for tests of the lab and for comparison. */
+    /** Makes the server the open primary by hand, without the arbiter: for tests of the lab and for comparison. */
     void openByHand() throws IOException;
 
     /** Starts replication from this source by hand and allows reads. */
     void replicateByHand(DatabaseServer source) throws IOException;
 
-    /** Kills it and waits for its end; the directory stays. */
+    /** Kills the server and waits for its end; the directory stays. */
     @Override
     void close() throws IOException;
 }

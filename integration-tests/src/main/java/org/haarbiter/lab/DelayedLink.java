@@ -17,9 +17,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Carries every frame from one network interface to another and back, each after a while, in order. It stands where the
- * kernel's own delay (netem) would, which not every kernel has. Frames are taken and given as the kernel hands them over,
- * unfinished checksums and large segments included, so that hosts behind it notice nothing but the delay.
+ * A link that carries every frame between two network interfaces, in both directions, delayed and in order. It replaces the
+ * kernel's own delay (netem), which not every kernel has. Frames pass exactly as the kernel hands them over, unfinished checksums
+ * and large segments included. So the hosts behind the link notice nothing but the delay.
  */
 final class DelayedLink implements AutoCloseable {
 
@@ -37,7 +37,7 @@ final class DelayedLink implements AutoCloseable {
     private static final int LARGEST_FRAME = 70_000;
     private static final int RECEIVE_BUFFER = 8 << 20;
 
-    /** As a switch's buffer: what comes when it is full is lost. */
+    /** The capacity of the frame queue. As in a switch's buffer, frames that arrive when it is full are lost. */
     private static final int MOST_FRAMES = 20_000;
 
     private static final long WAIT_MILLIS = 100;
@@ -124,8 +124,8 @@ final class DelayedLink implements AutoCloseable {
     /**
      * Joins two interfaces of the calling thread's network namespace.
      *
-     * @param delay of each frame, each way
-     * @param jitter by so much it may be more or less; at most {@code delay}
+     * @param delay the delay of each frame, each way
+     * @param jitter how much the delay may vary up or down; at most {@code delay}
      */
     static DelayedLink join(String one, String other, Duration delay, Duration jitter, ThreadFactory factory)
             throws IOException {
@@ -201,7 +201,7 @@ final class DelayedLink implements AutoCloseable {
         }
     }
 
-    /** What is under way is lost. */
+    /** Closes the link. Frames that are under way are lost. */
     @Override
     public void close() {
         running = false;

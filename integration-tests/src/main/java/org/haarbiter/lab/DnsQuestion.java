@@ -21,10 +21,10 @@ public final class DnsQuestion {
     private DnsQuestion() {}
 
     /**
-     * What the records of a name hold; empty where there are none.
+     * The contents of a name's records; empty if there are none.
      *
-     * @param type such as {@code A}
-     * @throws IOException where the server doesn't answer, or says that something is wrong
+     * @param type the record type, such as {@code A}
+     * @throws IOException if the server doesn't answer, or reports an error
      */
     public static List<String> ask(Endpoint server, String name, String type) throws IOException {
         SimpleResolver resolver = new SimpleResolver(new InetSocketAddress(server.host(), server.port()));

@@ -14,14 +14,14 @@ import org.haarbiter.words.Endpoint;
 
 /**
  * A real Elasticsearch cluster. Each start of all its nodes is fenced: no primary shard is taken from disk before
- * {@value #START_FENCE} is raised, so nothing can be written or read.
+ * {@value #START_FENCE} is raised. Until then nothing can be written or read.
  *
- * <p>Clients write through the alias {@value #WRITES}, the stream's consumer through another of the same index, {@value #STREAM_WRITES}:
- * where the first one has no write index, clients are refused and the stream isn't.
+ * <p>Clients write through the alias {@value #WRITES}. The stream's consumer writes through another alias of the same index,
+ * {@value #STREAM_WRITES}. While the clients' alias has no write index, clients are refused and the stream isn't.
  */
 public final class ElasticsearchCluster implements DatabaseServer {
 
-    /** The setting whose 0 keeps primary shards from starting; from the file it counts until somebody sets another. */
+    /** The setting that keeps primary shards from starting while it is 0. The value in the file counts until somebody sets another. */
     public static final String START_FENCE = "cluster.routing.allocation.node_initial_primaries_recoveries";
 
     /** The name by which clients write and read. */
@@ -45,20 +45,20 @@ public final class ElasticsearchCluster implements DatabaseServer {
     }
 
     /**
-     * A cluster that isn't started yet, all of it on one host: the first node has the plan's port for HTTP, the others the following ones,
-     * and each one 100 above that for the other nodes.
+     * Creates a cluster on one host that isn't started yet. The first node has the plan's port for HTTP, and the other nodes have the
+     * following ports. Each node's transport port is 100 above its HTTP port.
      *
-     * @param size number of nodes, 1 to 99. Of two, the cluster stands still when it loses its elected master.
+     * @param size the number of nodes, 1 to 99. A cluster of two stands still when it loses its elected master.
      */
     public ElasticsearchCluster(ServerPlan plan, int size) {
         this(plan.name(), plan.directory(), plans(plan, size));
     }
 
     /**
-     * A cluster whose nodes may be on hosts of their own.
+     * Creates a cluster whose nodes may be on hosts of their own.
      *
-     * @param directory what belongs to the whole of it
-     * @param plans of the nodes; the settings are lines of {@code elasticsearch.yml}
+     * @param directory the directory of the cluster as a whole
+     * @param plans the plans of the nodes; their settings are lines of {@code elasticsearch.yml}
      */
     public ElasticsearchCluster(String name, Path directory, List<ServerPlan> plans) {
         this.name = name;
@@ -86,7 +86,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         return plans;
     }
 
-    /** Its nodes, whether they run or not. */
+    /** The cluster's nodes, whether they run or not. */
     public List<ElasticsearchNode> nodes() {
         return nodes;
     }
@@ -96,7 +96,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         return name;
     }
 
-    /** Where its first node answers. */
+    /** The address at which the first node answers. */
     @Override
     public Endpoint address() {
         return first().http();
@@ -111,7 +111,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         throw new UnsupportedOperationException(name + ": Elasticsearch has no Unix socket");
     }
 
-    /** The directory that holds those of its nodes. */
+    /** The directory that holds the directories of the nodes. */
     @Override
     public Path dataDir() {
         return directory.toAbsolutePath();
@@ -188,7 +188,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         }
     }
 
-    /** Does it on all nodes at the same time; throws after all have ended. */
+    /** Runs a step on all nodes at the same time. A failure is thrown only after the step has ended on all nodes. */
     private void onAll(Step step) throws IOException {
         ExecutorService threads = Executors.newFixedThreadPool(nodes.size());
         try {
@@ -238,7 +238,10 @@ public final class ElasticsearchCluster implements DatabaseServer {
         return look("/_cluster/health?timeout=0s&master_timeout=1s");
     }
 
-    /** Before that it knows neither its settings nor its indexes, and refuses (its block number 1) whoever asks for them. */
+    /**
+     * True if the cluster has recovered its state. Until then it knows neither its settings nor its indexes, and refuses requests for
+     * them (its block number 1).
+     */
     private boolean hasRecoveredItsState() throws IOException {
         return !look("/_cluster/state/blocks?filter_path=blocks.global")
                 .path("blocks")
@@ -296,7 +299,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         }
     }
 
-    /** What the first node that answers within 2 s says to a GET. */
+    /** The answer to a GET, from the first node that answers within 2 s. */
     private JsonNode look(String path) throws IOException {
         return look("GET", path, "");
     }
@@ -339,7 +342,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         onAll(node -> node.awaitEnd(limit));
     }
 
-    /** Asks whichever node answers; an answer that isn't yes is an exception. */
+    /** Sends a request to any node that answers. Throws unless the answer is a success. */
     JsonNode demand(String method, String path, String body) throws IOException {
         IOException last = new IOException(this + ": no node runs");
         for (ElasticsearchNode node : nodes) {
@@ -354,7 +357,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         throw last;
     }
 
-    /** Makes the index of the clients, shut for them, and that of the checkpoints; does nothing where they are. */
+    /** Creates the clients' index, closed to clients, and the index of the checkpoints. Does nothing if they exist. */
     public void provision() throws IOException {
         int replicas = nodes.size() - 1;
         make(INDEX, """
@@ -383,7 +386,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         await("without the fence of its start", limit, this::primariesRun);
     }
 
-    /** The status doesn't tell: an index that is new and doesn't run yet is yellow. */
+    /** True if all primary shards have started. The cluster's status doesn't tell that: a new index that doesn't run yet is yellow. */
     private boolean primariesRun() throws IOException {
         for (JsonNode shard : look("/_cat/shards?format=json&h=prirep,state&master_timeout=1s")) {
             if ("p".equals(shard.path("prirep").asText())
@@ -394,12 +397,12 @@ public final class ElasticsearchCluster implements DatabaseServer {
         return true;
     }
 
-    /** Whether clients may write: the stream may, either way. */
+    /** Sets whether clients may write. The stream may write either way. */
     public void openToClients(boolean open) throws IOException {
         openToClients(INDEX, WRITES, open);
     }
 
-    /** The same of another index and the alias by which clients write to it. */
+    /** Sets whether clients may write to the given index through the given alias. */
     public void openToClients(String index, String alias, boolean open) throws IOException {
         demand("POST", "/_aliases", """
                 {"actions": [{"add": {"index": "%s", "alias": "%s", "is_write_index": %s}}]}

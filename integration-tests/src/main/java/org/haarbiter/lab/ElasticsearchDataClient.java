@@ -17,12 +17,12 @@ import org.haarbiter.member.copies.Entry;
 import org.haarbiter.words.Endpoint;
 
 /**
- * Documents with a field {@code n}. A write goes to the stream first, then to the server, and is acknowledged when both have it. One that
- * the server refuses is in the stream all the same and will come to every cluster: it counts as refused, which asks nothing but
- * that nobody writes its number again.
+ * A client that writes documents with a field {@code n}. A write goes to the stream first, then to the server, and is acknowledged
+ * when both have it. A write that the server refuses is still in the stream, and will reach every cluster. It counts as refused,
+ * which only requires that its number is never written again.
  *
- * @param stream what brings the other cluster the same
- * @param clusters all that there are
+ * @param stream the stream that brings the same writes to the other cluster
+ * @param clusters all clusters
  */
 record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> clusters) implements DataClient {
 
@@ -94,7 +94,7 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
         private final int answerMillis;
         private final String partition = stream.lease();
         private final AtomicBoolean open = new AtomicBoolean(true);
-        /** Up to where the server holds the partition; -1 before it was asked. */
+        /** The position up to which the server holds the partition; -1 before the server was asked. */
         private long position = -1;
 
         private ElasticsearchSession(HttpSession http, int answerMillis) {

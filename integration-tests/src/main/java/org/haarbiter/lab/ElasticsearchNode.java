@@ -25,10 +25,10 @@ public final class ElasticsearchNode implements AutoCloseable {
     private static final int CONNECT_MILLIS = 2_000;
     private static final int ANSWER_MILLIS = 300_000;
 
-    /** Elasticsearch refuses to run as root. */
+    /** The id of the user nobody, since Elasticsearch refuses to run as root. */
     private static final String NOBODY = "65534";
 
-    /** To the standard output only: that goes to the log of the process. */
+    /** The logging configuration: standard output only, which goes to the log of the process. */
     private static final String LOGGING = """
             status = error
             appender.console.type = Console
@@ -39,7 +39,7 @@ public final class ElasticsearchNode implements AutoCloseable {
             rootLogger.appenderRef.console.ref = console
             """;
 
-    /** With /tmp for its temporary directory it refuses to start from anywhere below that. */
+    /** The node's JVM options. With /tmp as its temporary directory, Elasticsearch refuses to start from anywhere below /tmp. */
     private static final String JVM_OPTIONS = """
             -XX:+UseSerialGC
             -XX:TieredStopAtLevel=1
@@ -107,27 +107,27 @@ public final class ElasticsearchNode implements AutoCloseable {
         return new Endpoint(http.host(), http.port() + TRANSPORT_ABOVE_HTTP);
     }
 
-    /** Name in messages, of its directory, and in the cluster. */
+    /** The node's name, used in messages, for its directory, and in the cluster. */
     public String name() {
         return plan.name();
     }
 
-    /** Where clients connect. */
+    /** The address to which clients connect. */
     public Endpoint http() {
         return plan.address();
     }
 
-    /** Where the other nodes connect. */
+    /** The address to which the other nodes connect. */
     public Endpoint transport() {
         return transport(http());
     }
 
-    /** Its data directory. */
+    /** The node's data directory. */
     public Path dataDir() {
         return plan.directory().resolve("data").toAbsolutePath();
     }
 
-    /** What it prints. */
+    /** The file with the node's output. */
     public Path log() {
         return plan.directory().resolve("output.log").toAbsolutePath();
     }
@@ -235,7 +235,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         start();
     }
 
-    /** Deletes what it holds; it mustn't run. */
+    /** Deletes the node's data. The node must not be running. */
     void deleteData() throws IOException {
         Commands.run(List.of("rm", "-rf", dataDir().toString()), "");
     }
@@ -265,23 +265,23 @@ public final class ElasticsearchNode implements AutoCloseable {
         process.awaitEnd(limit);
     }
 
-    /** The end of its log, for messages. */
+    /** The end of the node's log, for messages. */
     String lastWords() {
         return process.lastWords();
     }
 
     /**
-     * Asks this node, from its own host.
+     * Sends a request to this node, from the node's own host.
      *
-     * @param path with its query, such as {@code /_cluster/health?timeout=0s}
+     * @param path the path with its query, such as {@code /_cluster/health?timeout=0s}
      * @param body JSON, or lines of JSON for {@code _bulk}; empty for none
-     * @throws IOException where it doesn't answer within 90 s
+     * @throws IOException if the node doesn't answer within 90 s
      */
     public Answer ask(String method, String path, String body) throws IOException {
         return ask(method, path, body, ANSWER_MILLIS);
     }
 
-    /** The same with another limit for the answer. */
+    /** Sends a request to this node, with the given limit for the answer. */
     public Answer ask(String method, String path, String body, int answerMillis) throws IOException {
         try {
             return plan.host().call(() -> session().ask(method, path, body, answerMillis));
@@ -292,7 +292,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         }
     }
 
-    /** What is to be done anyway: an answer that isn't yes is an exception. */
+    /** Sends a request that must succeed. Throws unless the answer is a success. */
     JsonNode demand(String method, String path, String body) throws IOException {
         Answer answer = ask(method, path, body);
         if (!answer.yes()) {
@@ -310,7 +310,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         return open;
     }
 
-    /** Kills it and waits for its end; the directory stays. */
+    /** Kills the node and waits for its end; the directory stays. */
     @Override
     public void close() throws IOException {
         process.close();
@@ -322,19 +322,19 @@ public final class ElasticsearchNode implements AutoCloseable {
     }
 
     /**
-     * What a node said.
+     * A node's answer.
      *
-     * @param status of HTTP
-     * @param body as JSON; a string where it isn't
+     * @param status the HTTP status
+     * @param body the body as JSON; a string if the body isn't JSON
      */
     public record Answer(int status, JsonNode body) {
 
-        /** Whether it is a yes. */
+        /** True if the status is a success. */
         public boolean yes() {
             return status >= 200 && status < 300;
         }
 
-        /** The reason of a no, or what it said in all. */
+        /** The reason for a refusal, or else the whole answer. */
         @Override
         public String toString() {
             JsonNode error = body.path("error");

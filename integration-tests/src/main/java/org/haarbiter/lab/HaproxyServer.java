@@ -19,10 +19,10 @@ public final class HaproxyServer implements AutoCloseable {
     private final ServerProcess process;
 
     /**
-     * One that isn't started yet; throws when there is no HAProxy on this machine.
+     * Creates a HAProxy that isn't started yet. Throws if there is no HAProxy on this machine.
      *
-     * @param directory everything goes there; it is made
-     * @param configuration with one {@code stats socket} line, whose path is replaced by {@link #socket}
+     * @param directory the directory for all files; it is created
+     * @param configuration the configuration, with one {@code stats socket} line, whose path is replaced by {@link #socket}
      */
     public HaproxyServer(Path directory, String configuration) throws IOException {
         this.directory = Files.createDirectories(directory).toAbsolutePath();
@@ -44,16 +44,16 @@ public final class HaproxyServer implements AutoCloseable {
         return directory.resolve("admin.sock");
     }
 
-    /** Starts it and returns at once. */
+    /** Starts HAProxy and returns at once. */
     public void start() throws IOException {
         process.start();
     }
 
     /**
-     * What it says of a backend's servers, by name: {@code UP}, {@code DOWN}, {@code UP 1/2} after a failed check, {@code DOWN 1/4} after a good
-     * one, {@code no check}.
+     * The states of a backend's servers, by name. A state is {@code UP}, {@code DOWN}, {@code UP 1/2} after a failed check,
+     * {@code DOWN 1/4} after a good check, or {@code no check}.
      *
-     * @throws IOException where it can't be asked, or knows no such backend
+     * @throws IOException if HAProxy can't be asked, or knows no such backend
      */
     public TreeMap<String, String> servers(String backend) throws IOException {
         TreeMap<String, String> states = new TreeMap<>();
@@ -73,7 +73,7 @@ public final class HaproxyServer implements AutoCloseable {
         return states;
     }
 
-    /** The backend's servers to which it sends clients now. */
+    /** The backend's servers to which HAProxy sends clients now. */
     public List<String> up(String backend) throws IOException {
         List<String> up = new ArrayList<>();
         servers(backend).forEach((server, state) -> {
@@ -100,7 +100,7 @@ public final class HaproxyServer implements AutoCloseable {
         }
     }
 
-    /** Kills it and waits for its end; the directory stays. */
+    /** Kills HAProxy and waits for its end; the directory stays. */
     @Override
     public void close() throws IOException {
         process.close();

@@ -16,9 +16,9 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Judges what the clients of one group saw, all of them together, wherever they were. Times are {@link System#nanoTime()} of
- * one machine, so what ended on one client before something began on another happened before it, and only such an order
- * is used: nothing that merely looks odd for a slow thread counts against the group.
+ * Judges the combined history of all clients of one group, wherever they ran. Times are {@link System#nanoTime()} of one machine. So
+ * an operation that ended on one client before another began on a second client happened before it. Only this order is used:
+ * nothing that merely looks odd because of a slow thread counts against the group.
  */
 public final class HistoryCheck {
 
@@ -27,12 +27,12 @@ public final class HistoryCheck {
     /**
      * The numbers that one client writes.
      *
-     * @param first the smallest
-     * @param end above the largest
+     * @param first the smallest number
+     * @param end the exclusive upper bound
      */
     public record Writer(long first, long end) {
 
-        /** Whether the number is one of these. */
+        /** True if the number belongs to this writer. */
         public boolean wrote(long id) {
             return id >= first && id < end;
         }
@@ -56,13 +56,13 @@ public final class HistoryCheck {
     /**
      * A write that was acknowledged by a server whose time as primary was over, as an earlier acknowledgement proves.
      *
-     * @param write sent after {@code before} had been read
-     * @param before the first acknowledgement by a later primary; null where {@code write}'s server never was primary
+     * @param write the write; it was sent after {@code before} had been read
+     * @param before the first acknowledgement by a later primary; null if {@code write}'s server never was primary
      */
     public record SecondWriter(
             Acknowledgement write, @Nullable Acknowledgement before) {
 
-        /** How long after the later primary's first acknowledgement it was; 0 where there is none. */
+        /** The time from the later primary's first acknowledgement to this write's acknowledgement; 0 if there is no later primary. */
         public double millis() {
             Acknowledgement first = before;
             return first == null ? 0 : (write.ackedNanos() - first.ackedNanos()) / NANOS_PER_MILLI;
@@ -70,21 +70,21 @@ public final class HistoryCheck {
     }
 
     /**
-     * A read that didn't find what somebody had seen before it began.
+     * A stale read: it didn't find a number that a client had seen before the read began.
      *
-     * @param wanted the largest number of that writer that was acknowledged, or read, before
-     * @param found what it found of that writer
-     * @param staleMillis for how long something newer than {@code found} had been seen when the read began
+     * @param wanted the writer's largest number that was acknowledged, or read, before
+     * @param found the writer's number that the read found
+     * @param staleMillis for how long a number newer than {@code found} had been seen when the read began
      */
     public record ReadBack(Read read, long wanted, long found, double staleMillis) {}
 
     /**
-     * What came of it.
+     * The result of the check.
      *
-     * @param acknowledged writes in all
-     * @param lost acknowledged numbers that the last primary lacks
-     * @param lostMillis how long before their server's last acknowledgement, before another server's next, the oldest of these
-     *     was acknowledged; 0 where none is lost
+     * @param acknowledged the total number of acknowledged writes
+     * @param lost the acknowledged numbers that the last primary lacks
+     * @param lostMillis the longest time from a lost write's acknowledgement to its server's last acknowledgement before another
+     *     server's next; 0 if no write is lost
      */
     public record Verdict(
             int acknowledged,
@@ -99,7 +99,7 @@ public final class HistoryCheck {
             readsBack = List.copyOf(readsBack);
         }
 
-        /** How long after its time a former primary still acknowledged, at most; 0 where none did. */
+        /** The longest time for which a former primary still acknowledged writes after its time as primary; 0 if none did. */
         public double twoWritersMillis() {
             return secondWriters.stream()
                     .mapToDouble(SecondWriter::millis)
@@ -107,7 +107,7 @@ public final class HistoryCheck {
                     .orElse(0);
         }
 
-        /** From the first of these writes to the last: for how long two took writes at once; 0 where none did. */
+        /** How long two servers took writes at once, from the first write of a second writer to the last; 0 if that never happened. */
         public double overlapMillis() {
             if (secondWriters.isEmpty()) {
                 return 0;
@@ -122,7 +122,7 @@ public final class HistoryCheck {
             return (last - first) / NANOS_PER_MILLI;
         }
 
-        /** How old the oldest of the reads that went back was. */
+        /** The age of the stalest read. */
         public double stalestMillis() {
             return readsBack.stream().mapToDouble(ReadBack::staleMillis).max().orElse(0);
         }
@@ -131,14 +131,14 @@ public final class HistoryCheck {
     private HistoryCheck() {}
 
     /**
-     * Judges.
+     * Judges the clients' history.
      *
-     * @param primaries who was primary, one after another, as the epochs went; the same may come twice
-     * @param acknowledgements of all clients, in any order
-     * @param writers whose numbers these are
-     * @param reads of all clients, in any order
+     * @param primaries the primaries in the order of the epochs; a server may appear twice
+     * @param acknowledgements the acknowledgements of all clients, in any order
+     * @param writers the writers to which the numbers belong
+     * @param reads the reads of all clients, in any order
      * @param present the numbers that the last primary holds
-     * @param lossless whether no write may be lost: else a later read needn't find what is
+     * @param lossless true if no write may be lost; otherwise a later read needn't find a lost write
      */
     public static Verdict judge(
             List<Endpoint> primaries,
@@ -159,7 +159,7 @@ public final class HistoryCheck {
                 readsBack(acknowledgements, writers, reads, id -> lossless || present.contains(id)));
     }
 
-    /** For how long the server of a lost write still acknowledged others after it, until another server did; of all, the longest. */
+    /** The longest time for which a server went on acknowledging writes after a lost write, until another server acknowledged one. */
     private static double reachMillis(List<Acknowledgement> acknowledgements, Set<Long> lost) {
         List<Acknowledgement> sorted = new WriteHistory(acknowledgements).acknowledgements();
         double longest = 0;
@@ -177,9 +177,10 @@ public final class HistoryCheck {
     }
 
     /**
-     * Gives each write the earliest time as primary that its server can have acknowledged it in: not before that of any write
-     * that was acknowledged before this one was sent. Where there is none left, the server wrote out of its time. The
-     * earliest leaves the most room to all later ones, so a history that has an explanation is given one.
+     * Finds the writes that a server acknowledged outside its time as primary. Each write is assigned the earliest time as primary in
+     * which its server can have acknowledged it. That time is not before the time of any write that was acknowledged before this write
+     * was sent. If no such time is left, the server wrote outside its time. The earliest choice leaves the most room for all later
+     * writes, so a history that has an explanation is given one.
      */
     private static List<SecondWriter> secondWriters(List<Endpoint> primaries, List<Acknowledgement> acknowledgements) {
         List<Acknowledgement> sent = new ArrayList<>(acknowledgements);
@@ -222,7 +223,7 @@ public final class HistoryCheck {
                 .orElse(null);
     }
 
-    /** That so much of a writer had been seen by that time. */
+    /** A writer's number, and the time by which it had been seen. */
     private record Seen(long id, long nanos) {}
 
     private static List<ReadBack> readsBack(
@@ -258,7 +259,7 @@ public final class HistoryCheck {
         return found;
     }
 
-    /** Only those that were larger than everything before them, in the order of time. */
+    /** The sightings whose number is larger than all earlier ones, in the order of time. */
     private static List<Seen> records(List<Seen> all) {
         all.sort(((Comparator<Seen>) (a, b) -> Long.signum(a.nanos() - b.nanos())).thenComparingLong(Seen::id));
         List<Seen> records = new ArrayList<>();

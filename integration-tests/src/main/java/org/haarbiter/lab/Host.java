@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadFactory;
 
-/** Where a process of the lab runs: on this machine as it is, or in a network namespace of {@link NetworkLab}. */
+/** The host on which a process of the lab runs: this machine as it is, or a network namespace of {@link NetworkLab}. */
 public interface Host {
 
-    /** What a command line starts with so that the command runs on this host, as the same process; may be empty. */
+    /** The prefix that makes a command run on this host, as the same process; may be empty. */
     List<String> enter();
 
     /** Makes daemon threads whose sockets are on this host. */

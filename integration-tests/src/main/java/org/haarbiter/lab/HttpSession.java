@@ -18,8 +18,8 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client of one HTTP server. Asked by one thread at a time it keeps one connection, and opens another only where the server
- * has closed that. Its sockets are on the host of the thread that made it and asks. Threads: any.
+ * A client of one HTTP server. If one thread at a time uses it, it keeps one connection. It opens another only if the server has
+ * closed that connection. Its sockets are on the host of the thread that created it and sends the requests. Threads: any.
  */
 final class HttpSession {
 
@@ -38,7 +38,7 @@ final class HttpSession {
                 .build();
     }
 
-    /** Asks, and waits for the whole answer; a connection without one in time is given up. */
+    /** Sends a request and waits for the whole answer. A connection that doesn't answer in time is given up. */
     ElasticsearchNode.Answer ask(String method, String path, String body, int answerMillis) throws IOException {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + server.host() + ":" + server.port() + path))
                 .header(
@@ -87,7 +87,7 @@ final class HttpSession {
         }
     }
 
-    /** Gives it up; whoever waits for an answer is told so. */
+    /** Aborts the session. A thread that waits for an answer is told so. */
     synchronized void abort() {
         aborted = true;
         CompletableFuture<HttpResponse<byte[]>> waiting = underWay;

@@ -21,7 +21,7 @@ final class Jdbc {
         }
     }
 
-    /** Both limits in milliseconds; 0 is none. */
+    /** The JDBC address of a server. Both timeouts are in milliseconds; 0 means none. */
     static String url(Endpoint server, Account account, int connectTimeoutMillis, int socketTimeoutMillis) {
         // Without TLS a cold caching_sha2_password login needs the server's public key. cacheServerConfiguration saves
         // the

@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import org.haarbiter.lab.HistoryCheck.Writer;
 import org.haarbiter.words.Endpoint;
 
-/** Rows in {@code app.writes}. */
+/** A client that writes rows to {@code app.writes}. */
 final class JdbcDataClient implements DataClient {
 
     private static final int ANSWER_SECONDS = 1;

@@ -4,10 +4,10 @@ import java.io.IOException;
 import java.util.Optional;
 import org.haarbiter.words.Endpoint;
 
-/** How a client finds the primary, each time anew. Threads: one. */
+/** A client's way to find the primary, each time anew. Threads: one. */
 interface Lookup extends AutoCloseable {
 
-    /** Where it is; empty when whoever is asked says that there is none. */
+    /** The primary's address; empty if the queried server says that there is no primary. */
     Optional<Endpoint> primary() throws IOException;
 
     @Override

@@ -8,7 +8,10 @@ import java.util.List;
 /** MariaDB 10.11 or newer, with strict global transaction identifiers, configured to start fenced. */
 public final class MariadbServer extends ChildSqlServer {
 
-    /** The installer's own accounts go first: root at 127.0.0.1 without password would win over root at any address. */
+    /**
+     * The statements that create the accounts. The installer's own accounts are deleted first: root at 127.0.0.1 without password would
+     * win over root at any address.
+     */
     private static final String ACCOUNTS =
             "DELETE FROM mysql.global_priv WHERE User='' OR (User='root' AND Host<>'localhost');\n"
                     + "FLUSH PRIVILEGES;\n"
@@ -116,7 +119,7 @@ public final class MariadbServer extends ChildSqlServer {
                 ACCOUNTS);
     }
 
-    /** The script that fills a data directory stands beside the server or in its distribution's place for programs. */
+    /** The script that fills a data directory. It is beside the server, or in its distribution's directory for programs. */
     private Path installer() {
         Path here = program.path().toAbsolutePath().getParent();
         if (here != null) {

@@ -23,14 +23,15 @@ import org.haarbiter.member.stream.Topic;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The message queue between Elasticsearch clusters for clients that write to a cluster themselves. It is in this process: they append to it from
- * hosts that are cut off, and what they appended is their ledger. The consumer is the shipped one, {@link Feed}. A partition is a sequence of
- * messages with numbers from 1 on. A document's version is its message's number, so a message may be applied again, and late.
+ * The message queue between Elasticsearch clusters, for clients that write to a cluster themselves. The queue is in this process:
+ * clients append to it from hosts that are cut off, and the appended messages are their ledger. The consumer is the shipped one,
+ * {@link Feed}. A partition is a sequence of messages with numbers from 1 on. A document's version is its message's number, so a
+ * message may be applied again, and late.
  *
- * <p>Each cluster has a <i>checkpoint document</i> for a partition, in the index {@value #CHECKPOINTS}: {@code position}, up to
- * which the cluster holds every message; {@code end}, the newest number of the queue when the document was written; and
- * {@code time_millis}, the wall clock then. A position is written only after all of its messages were acknowledged: documents of
- * one request lie on different shards and may come to different ends.
+ * <p>Each cluster has a <i>checkpoint document</i> for a partition, in the index {@value #CHECKPOINTS}. The cluster holds every
+ * message up to {@code position}. The field {@code end} is the queue's newest number when the document was written, and
+ * {@code time_millis} is the wall clock then. A position is written only after all of its messages were acknowledged. That is
+ * because documents of one request lie on different shards, and may have different outcomes.
  *
  * <p>Threads: any.
  */
@@ -42,14 +43,17 @@ public final class MessageStream implements Topic, AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int CONFLICT = 409;
 
-    /** Shorter than that of {@code member feed}: a switch waits for two of them, and the figures are to be the arbiter's. */
+    /**
+     * The consumer's pause. It is shorter than the pause of {@code member feed}: a switch waits for two pauses, and the figures should
+     * measure the arbiter.
+     */
     private static final Duration PAUSE = Duration.ofMillis(50);
 
     private final SortedMap<String, List<Entry>> partitions = new TreeMap<>();
     private final Deque<String> idle = new ArrayDeque<>();
     private final List<Feed> feeds = new CopyOnWriteArrayList<>();
 
-    /** A stream with one partition, so that its consumers have something to tell of from the beginning. */
+    /** Creates a stream with one partition, so that its consumers have something to report from the beginning. */
     public MessageStream() {
         giveBack(lease());
     }
@@ -86,7 +90,10 @@ public final class MessageStream implements Topic, AutoCloseable {
         return new Messages(List.copyOf(messages.subList(from, to)), to);
     }
 
-    /** A partition that nobody else appends to until it is given back: whoever has it knows what its cluster holds of it. */
+    /**
+     * Leases a partition to which nobody else appends until it is given back. So the holder knows how much of the partition its cluster
+     * holds.
+     */
     synchronized String lease() {
         String free = idle.poll();
         if (free != null) {
@@ -161,7 +168,7 @@ public final class MessageStream implements Topic, AutoCloseable {
         }
     }
 
-    /** Why a bulk, or the first of its items that failed, was refused; null where all is written, or something newer is there. */
+    /** The reason why a bulk request, or its first failed item, was refused. Null if every item is written, or a newer version is there. */
     static @Nullable String refusal(ElasticsearchNode.Answer answer) {
         if (!answer.yes()) {
             return answer.toString();

@@ -10,8 +10,8 @@ import java.util.List;
 public final class MysqlServer extends ChildSqlServer {
 
     /**
-     * Each statement stands on one line: that is how a file of initial statements is read. The agent's rights are those
-     * that its statements were seen to need; RELOAD is for RESET REPLICA ALL only.
+     * The statements that create the accounts. Each stands on one line, since a file of initial statements is read that way. The agent
+     * has the rights that its statements were seen to need; RELOAD is for RESET REPLICA ALL only.
      */
     private static final String ACCOUNTS = Account.ROOT.create()
             + "GRANT ALL ON *.* TO 'root'@'%' WITH GRANT OPTION;\n"

@@ -30,7 +30,7 @@ public final class NameLookup implements AutoCloseable {
     private final DatagramSocket socket;
     private final byte[] answer = new byte[LARGEST_ANSWER];
 
-    /** The socket belongs to the host of the thread that calls this. */
+    /** Creates a lookup whose socket belongs to the host of the calling thread. */
     public NameLookup(Endpoint server, Name name, Duration timeout) throws IOException {
         this.name = name;
         this.timeoutMillis = Math.toIntExact(timeout.toMillis());

@@ -54,12 +54,12 @@ public final class NetworkLab implements AutoCloseable {
             this.port = port;
         }
 
-        /** Its name. */
+        /** The host's name. */
         public String name() {
             return name;
         }
 
-        /** Its address. */
+        /** The host's address. */
         public String address() {
             return address;
         }
@@ -134,7 +134,7 @@ public final class NetworkLab implements AutoCloseable {
         this.switchNamespace = switchNamespace;
     }
 
-    /** Why there can be no lab on this machine; empty when there can. */
+    /** The reason why this machine can't run a lab; empty if it can. */
     public static Optional<String> missing() {
         if (!"root".equals(System.getProperty("user.name"))) {
             return Optional.of("network namespaces need root; run as root");
@@ -244,25 +244,25 @@ public final class NetworkLab implements AutoCloseable {
         return new ArrayList<>(nodes.values());
     }
 
-    /** Nothing passes to or from the host any more. */
+    /** Cuts all traffic to and from the host. */
     public void cut(Node host) throws IOException {
         refuseDelayed(host);
         change("add element bridge lab from { " + host.port + " }\nadd element bridge lab to { " + host.port + " }\n");
     }
 
-    /** What the host sends is lost; it still hears the others. */
+    /** Drops all that the host sends. The host still hears the others. */
     public void cutFrom(Node host) throws IOException {
         refuseDelayed(host);
         change("add element bridge lab from { " + host.port + " }\n");
     }
 
-    /** What is sent to the host is lost; the others still hear it. */
+    /** Drops all that is sent to the host. The others still hear the host. */
     public void cutTo(Node host) throws IOException {
         refuseDelayed(host);
         change("add element bridge lab to { " + host.port + " }\n");
     }
 
-    /** Nothing passes between the two hosts, in both directions. */
+    /** Cuts the traffic between the two hosts, in both directions. */
     public void cut(Node one, Node other) throws IOException {
         refuseDelayed(one);
         refuseDelayed(other);
@@ -270,13 +270,13 @@ public final class NetworkLab implements AutoCloseable {
                 + " }\n");
     }
 
-    /** Nothing passes between the hosts of one side and those of the other, in both directions. */
+    /** Cuts the traffic between the hosts of one side and the hosts of the other, in both directions. */
     public void part(List<Node> side, List<Node> others) throws IOException {
         partOneWay(side, others);
         partOneWay(others, side);
     }
 
-    /** What one side sends to the other is lost; it still hears the other. */
+    /** Drops all that the senders send to the receivers. The senders still hear the receivers. */
     public void partOneWay(List<Node> senders, List<Node> receivers) throws IOException {
         StringBuilder rules = new StringBuilder();
         for (Node sender : senders) {
@@ -292,7 +292,7 @@ public final class NetworkLab implements AutoCloseable {
         change(rules.toString());
     }
 
-    /** So much of what the host sends is lost, and of what is sent to it, by chance; 1 to 100 per cent. */
+    /** Drops a random share of the packets to and from the host: 1 to 100 per cent. */
     public void lose(Node host, int percent) throws IOException {
         if (percent < 1 || percent > 100) {
             throw new IllegalArgumentException("percent: " + percent + " (must be 1 to 100)");
@@ -303,8 +303,8 @@ public final class NetworkLab implements AutoCloseable {
     }
 
     /**
-     * Everything that the host sends, and that is sent to it, takes so much longer each way, more or less by {@code jitter}. Can't
-     * be combined with a cut or with loss at that host.
+     * Delays all traffic to and from the host by the given time each way, plus or minus {@code jitter}. A delay can't be combined with a
+     * cut or with loss at that host.
      */
     public void delay(Node host, Duration delay, Duration jitter) throws IOException {
         synchronized (this) {
@@ -327,7 +327,7 @@ public final class NetworkLab implements AutoCloseable {
         }
     }
 
-    /** Its frames don't come through the port that the rules know. */
+    /** Throws if the host is delayed: its frames don't come through the port that the rules know. */
     private synchronized void refuseDelayed(Node host) {
         if (delayed.containsKey(host)) {
             throw new IllegalStateException(
@@ -357,7 +357,7 @@ public final class NetworkLab implements AutoCloseable {
         }
     }
 
-    /** Everything passes again to and from the host, whatever was cut, lost or delayed there. */
+    /** Restores all traffic to and from the host, whatever was cut, lost or delayed there. */
     public void heal(Node host) throws IOException {
         endDelay(host);
         StringBuilder rules = new StringBuilder();
@@ -388,7 +388,7 @@ public final class NetworkLab implements AutoCloseable {
                 .append(" }\n");
     }
 
-    /** Everything passes again. */
+    /** Restores all traffic. */
     public void healAll() throws IOException {
         for (Node node : nodes.values()) {
             endDelay(node);
@@ -420,7 +420,10 @@ public final class NetworkLab implements AutoCloseable {
         }
     }
 
-    /** For the end of the JVM and of a failed start, where there is nobody left to throw to. */
+    /**
+     * Removes the namespaces without throwing. This is for the end of the JVM and for a failed start, where no caller is left to throw
+     * to.
+     */
     private void removeQuietly() {
         try {
             removeAll();

@@ -48,10 +48,10 @@ public final class ReadLoad implements AutoCloseable {
     /**
      * Starts reading; returns at once.
      *
-     * @param client how it speaks with the servers
-     * @param writers whose numbers are read
-     * @param readsPerSecond at most; 1 or more
-     * @param host where the client runs
+     * @param client the client that speaks with the servers
+     * @param writers the writers whose numbers are read
+     * @param readsPerSecond the highest rate; 1 or more
+     * @param host the host on which the client runs
      */
     public static ReadLoad start(
             WriteLoad.DnsName target, DataClient client, List<Writer> writers, int readsPerSecond, Host host) {
@@ -117,7 +117,7 @@ public final class ReadLoad implements AutoCloseable {
         }
     }
 
-    /** What was answered so far. */
+    /** The reads that were answered so far. */
     public List<Read> reads() {
         return List.copyOf(reads);
     }
@@ -127,7 +127,7 @@ public final class ReadLoad implements AutoCloseable {
         return lastFailure;
     }
 
-    /** Stops reading; what was read stays. */
+    /** Stops reading; the recorded reads stay. */
     @Override
     public void close() {
         running = false;

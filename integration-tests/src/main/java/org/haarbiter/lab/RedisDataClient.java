@@ -20,16 +20,16 @@ import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.ZRangeParams;
 
 /**
- * Members of the sorted set {@code app:writes}, each with itself for its score.
+ * A client that writes members of the sorted set {@code app:writes}. Each member is its own score.
  *
- * @param replicas whose word a write waits for; 0 for none
- * @param waitMillis how long it waits for it
+ * @param replicas the number of replicas whose confirmation a write waits for; 0 for none
+ * @param waitMillis how long a write waits for the confirmations
  */
 record RedisDataClient(int replicas, int waitMillis) implements DataClient {
 
     private static final String KEY = "app:writes";
 
-    /** A refusal costs Redis little: so asked, it is found open after 28 ms where every 5 ms found it after 31. */
+    /** A short pause, since a refusal costs Redis little. With it the server is found open after 28 ms; with a pause of 5 ms, after 31. */
     @Override
     public int retryMillis() {
         return 2;

@@ -12,17 +12,17 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Redis 7.0 or newer, or Valkey: a replica of nobody at each start, nothing on disk unless the plan's settings say so. Nobody can
- * do anything without an account.
+ * Redis 7.0 or newer, or Valkey. The server starts as a replica of nobody each time, and keeps nothing on disk unless the plan's
+ * settings say so. Every action needs an account.
  */
 public final class RedisServer extends ChildServer {
 
-    /** What the agent's account may do, as {@code docs/getting-started.md} has it. */
+    /** The rights of the agent's account, as {@code docs/getting-started.md} lists them. */
     public static final String AGENT_RIGHTS = "nocommands resetkeys resetchannels +ping +info +replicaof +client|id"
             + " +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill"
             + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list";
 
-    /** Nobody can log in as that one; Redis reads its append-only file as it. */
+    /** The configuration line of the default user. Nobody can log in as that user, but Redis reads its append-only file as that user. */
     public static final String NOBODY = "user default off ~* &* +@all";
 
     private static final int CONNECT_MILLIS = 2_000;
@@ -33,7 +33,7 @@ public final class RedisServer extends ChildServer {
         this(plan, Servers.redis());
     }
 
-    /** The same with this program. */
+    /** Creates a server that isn't started yet, and that runs the given program. */
     public RedisServer(ServerPlan plan, Servers.Program program) {
         super(plan, List.of(program.path().toString(), configuration(plan).toString()), 0);
     }
@@ -103,7 +103,7 @@ public final class RedisServer extends ChildServer {
         return connect(account, ANSWER_MILLIS);
     }
 
-    /** The same with another limit on each answer. */
+    /** Opens a new connection of this account, with the given limit on each answer. */
     public Jedis connect(Account account, int answerMillis) {
         try {
             return plan().host().call(() -> {
@@ -145,7 +145,7 @@ public final class RedisServer extends ChildServer {
         Files.writeString(configuration(plan()), before.replace(line + "\n", by + "\n"));
     }
 
-    /** Starts it the first time, with a snapshot for its data. */
+    /** Starts the server for the first time, with a snapshot as its data. */
     public void startFrom(Path snapshot) throws IOException {
         Files.createDirectories(dataDir());
         Files.copy(snapshot, dataDir().resolve("dump.rdb"));
@@ -153,7 +153,7 @@ public final class RedisServer extends ChildServer {
         start();
     }
 
-    /** What a setting is now, as root sees it. */
+    /** The current value of a setting, as root sees it. */
     public String configured(String name) {
         try (Jedis root = connect(Account.ROOT)) {
             String value = root.configGet(name).get(name);
@@ -164,7 +164,7 @@ public final class RedisServer extends ChildServer {
         }
     }
 
-    /** Sets it, as root. */
+    /** Changes a setting, as root. */
     public void configure(String name, String value) {
         try (Jedis root = connect(Account.ROOT)) {
             root.configSet(name, value);

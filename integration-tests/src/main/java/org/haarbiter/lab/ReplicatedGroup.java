@@ -13,8 +13,8 @@ import java.util.function.Function;
 import org.haarbiter.words.Endpoint;
 
 /**
- * Servers of one group as a DBA leaves them for the arbiter to adopt: all fenced, the first empty of sources, the others
- * told to follow it, nothing started.
+ * The servers of one group, as a DBA leaves them for the arbiter to adopt. All are fenced. The first has no source, and the others
+ * are told to follow it, but replication isn't started.
  */
 public final class ReplicatedGroup<S extends DatabaseServer> implements AutoCloseable {
 
@@ -42,7 +42,7 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         return start(plans("redis", work, addresses), plan -> new RedisServer(plan, program));
     }
 
-    /** Servers by plan; the first is the one that the others follow. All are closed again when one doesn't start. */
+    /** Starts servers by their plans; the others follow the first server. If one server doesn't start, all are closed again. */
     public static <S extends DatabaseServer> ReplicatedGroup<S> start(
             List<ServerPlan> plans, Function<ServerPlan, S> kind) throws IOException {
         List<S> servers = new ArrayList<>();
@@ -114,7 +114,7 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         return servers.get(0);
     }
 
-    /** Opens the first and starts replication on the others, by hand: for tests that need no arbiter. */
+    /** Opens the first server and starts replication on the others, by hand: for tests that need no arbiter. */
     public void openByHand() throws IOException {
         // In this order: a MySQL source in offline mode refuses its replicas too, and they retry only after a second.
         primary().openByHand();
@@ -125,7 +125,7 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         }
     }
 
-    /** Kills all and waits for their ends. */
+    /** Kills all servers and waits for their ends. */
     @Override
     public void close() throws IOException {
         for (S server : servers) {

@@ -15,8 +15,9 @@ import java.util.regex.Pattern;
 import org.haarbiter.words.Endpoint;
 
 /**
- * RocketMQ as one would run it for one topic: a name server with a controller inside, and two brokers of which the controller makes one the master.
- * A message is acknowledged once both have it. All on one host, for clients there. Threads: any.
+ * RocketMQ as an operator would run it for one topic: a name server with a controller inside, and two brokers. The controller makes
+ * one broker the master. A message is acknowledged once both brokers have it. Everything runs on one host, for clients on that host.
+ * Threads: any.
  */
 public final class RocketMq implements AutoCloseable {
     private static final String ADDRESS = "127.0.0.1";
@@ -34,7 +35,7 @@ public final class RocketMq implements AutoCloseable {
     private final ServerProcess names;
     private final List<ServerProcess> brokers = new ArrayList<>();
 
-    /** Starts nothing yet; everything goes into this directory. */
+    /** Prepares RocketMQ without starting anything. All files go into the given directory. */
     public RocketMq(Path work, Host host) throws IOException {
         this.work = Files.createDirectories(work);
         this.host = host;
@@ -120,13 +121,13 @@ public final class RocketMq implements AutoCloseable {
                 "rocketmq-" + name, host, java(heap, direct, main, arguments), work.resolve(name + ".log"));
     }
 
-    /** Starts all of it, and waits until a master takes messages. */
+    /** Starts the name server and the brokers, and waits until a master takes messages. */
     public void start() throws IOException {
         launch();
         ServerProcess unused = master();
     }
 
-    /** The same without waiting, which {@link #master} does. */
+    /** Starts the name server and the brokers without waiting for a master; {@link #master} waits for one. */
     public void launch() throws IOException {
         names.start();
         awaitPort(CONTROLLER);
@@ -155,12 +156,12 @@ public final class RocketMq implements AutoCloseable {
         }
     }
 
-    /** Where clients ask for brokers. */
+    /** The address at which clients ask for brokers. */
     public Endpoint nameServer() {
         return new Endpoint(ADDRESS, NAMES);
     }
 
-    /** By the command that docs/elasticsearch.md has for it. */
+    /** Creates a topic, by the command that docs/elasticsearch.md gives for that. */
     public void createTopic(String name) throws IOException {
         String said = admin("updateTopic", "-n", nameServer().toString(), "-c", "lab", "-t", name);
         if (!said.contains("success")) {

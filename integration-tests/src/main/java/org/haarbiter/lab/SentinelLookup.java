@@ -11,7 +11,7 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Asks Redis Sentinels, or what answers like them: one as long as it answers, then the next. Threads: one. */
+/** Asks Redis Sentinels, or servers that answer like them. It asks one server as long as that answers, then the next. Threads: one. */
 final class SentinelLookup implements Lookup {
 
     private final List<Endpoint> sentinels;

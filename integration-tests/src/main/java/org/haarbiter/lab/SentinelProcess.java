@@ -14,25 +14,25 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** A real Redis Sentinel: for comparison with the masters, and to move over from. Threads: any. */
+/** A real Redis Sentinel: for comparison with the masters, and for migrations from Sentinel. Threads: any. */
 public final class SentinelProcess implements AutoCloseable {
 
-    /** What Sentinel's account needs on the servers that it watches, as Redis' own documentation has it. */
+    /** The rights that Sentinel's account needs on the watched servers, as Redis' own documentation lists them. */
     public static final String SERVER_RIGHTS = "nocommands resetkeys allchannels +multi +slaveof +replicaof +ping +exec"
             + " +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill";
 
     private static final int ANSWER_MILLIS = 2_000;
 
     /**
-     * A group that it watches.
+     * A group that the Sentinel watches.
      *
-     * @param name what Sentinel calls the group
-     * @param primary its primary at first
+     * @param name Sentinel's name for the group
+     * @param primary the group's first primary
      * @param quorum how many Sentinels must find the primary down
      * @param downAfterMillis silence after which a server counts as down, in ms
      * @param failoverTimeoutMillis {@code failover-timeout}, in ms
-     * @param parallelSyncs replicas that go over to a new primary at once
-     * @param account what it logs in as at the servers; {@link #SERVER_RIGHTS} suffice
+     * @param parallelSyncs the number of replicas that go over to a new primary at once
+     * @param account the account with which Sentinel logs in at the servers; {@link #SERVER_RIGHTS} suffice
      */
     public record Watched(
             String name,
@@ -43,7 +43,7 @@ public final class SentinelProcess implements AutoCloseable {
             int parallelSyncs,
             Account account) {
 
-        /** A quorum of 2, root's account, a failover timeout of 60 s and one replica at a time. */
+        /** A watched group with a quorum of 2, root's account, a failover timeout of 60 s and one replica at a time. */
         public static Watched of(String name, Endpoint primary, int downAfterMillis) {
             return new Watched(name, primary, 2, downAfterMillis, 60_000, 1, Account.ROOT);
         }
@@ -58,13 +58,13 @@ public final class SentinelProcess implements AutoCloseable {
     private final ServerProcess process;
 
     /**
-     * A Sentinel that isn't started yet; throws when there is no Redis on this machine.
+     * Creates a Sentinel that isn't started yet. Throws if there is no Redis on this machine.
      *
-     * @param name for messages and file names; unique in its work directory
-     * @param address where it answers; a literal address of its host
-     * @param work everything goes into {@code work/name}; the directory is made
-     * @param groups what it watches from its first start on; later it keeps its own list
-     * @param settings further lines of its configuration, such as {@code requirepass secret}
+     * @param name the name for messages and file names; unique in the work directory
+     * @param address the address at which the Sentinel answers; a literal address of its host
+     * @param work the work directory. All files go into {@code work/name}, which is created
+     * @param groups the groups that the Sentinel watches from its first start on; later it keeps its own list
+     * @param settings further lines of the configuration, such as {@code requirepass secret}
      */
     public SentinelProcess(
             String name, Endpoint address, Host host, Path work, List<Watched> groups, List<String> settings) {
@@ -111,17 +111,17 @@ public final class SentinelProcess implements AutoCloseable {
         text.append(' ').append(value).append('\n');
     }
 
-    /** Name in messages and of its directory. */
+    /** The Sentinel's name, used in messages and for its directory. */
     public String name() {
         return name;
     }
 
-    /** Where it answers. */
+    /** The address at which the Sentinel answers. */
     public Endpoint address() {
         return address;
     }
 
-    /** Starts it and returns at once. */
+    /** Starts the Sentinel and returns at once. */
     public void start() throws IOException {
         if (!Files.exists(file())) {
             Files.createDirectories(directory);
@@ -130,7 +130,7 @@ public final class SentinelProcess implements AutoCloseable {
         process.start();
     }
 
-    /** A new connection without a login, from its own host; each answer may take 2 s. */
+    /** Opens a new connection without a login, from the Sentinel's own host. Each answer may take 2 s. */
     public Jedis connect() {
         try {
             return host.call(() -> new Jedis(
@@ -147,7 +147,7 @@ public final class SentinelProcess implements AutoCloseable {
         }
     }
 
-    /** Waits until it answers; throws with the end of its log when it ends or the limit passes. */
+    /** Waits until the Sentinel answers. Throws with the end of its log if it ends or the limit passes. */
     public void awaitReady(Duration limit) throws IOException {
         await("doesn't answer", limit, () -> {
             try (Jedis client = connect()) {
@@ -157,9 +157,10 @@ public final class SentinelProcess implements AutoCloseable {
     }
 
     /**
-     * Waits until it finds the group's primary up and knows so many replicas of it, all of them up, and so many other Sentinels.
+     * Waits until the Sentinel finds the group's primary up, and knows the given numbers of replicas and of other Sentinels. All those
+     * replicas must be up.
      *
-     * @throws IOException with what it knows, when the limit passes
+     * @throws IOException when the limit passes; the message says what the Sentinel knows
      */
     public void awaitKnows(String group, int replicas, int others, Duration limit) throws IOException {
         await("doesn't know the whole of " + group, limit, () -> {
@@ -223,7 +224,7 @@ public final class SentinelProcess implements AutoCloseable {
         process.thaw();
     }
 
-    /** Kills it and waits for its end; the directory stays. */
+    /** Kills the Sentinel and waits for its end; the directory stays. */
     @Override
     public void close() throws IOException {
         process.close();

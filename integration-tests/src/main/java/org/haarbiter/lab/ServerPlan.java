@@ -5,15 +5,15 @@ import java.util.List;
 import org.haarbiter.words.Endpoint;
 
 /**
- * What a database server is to be.
+ * The plan of a database server.
  *
- * @param name for messages and file names; unique in its work directory
- * @param address where clients connect; an address of 127.0.0.0/8
+ * @param name the name for messages and file names; unique in the work directory
+ * @param address the address to which clients connect; in 127.0.0.0/8
  * @param adminPort the port that stays open when there are too many connections, on the same address
- * @param serverId number of the server in replication; unique in its group
- * @param work everything of the server goes into {@code work/name}; the directory is made
- * @param host where it runs
- * @param settings further lines of its configuration, such as {@code max_connections=50}
+ * @param serverId the server's number in replication; unique in its group
+ * @param work the work directory. All files of the server go into {@code work/name}, which is created
+ * @param host the host on which the server runs
+ * @param settings further lines of the configuration, such as {@code max_connections=50}
  */
 public record ServerPlan(
         String name, Endpoint address, int adminPort, int serverId, Path work, Host host, List<String> settings) {
@@ -23,19 +23,19 @@ public record ServerPlan(
         settings = List.copyOf(settings);
     }
 
-    /** A server on this machine, its admin port 10 000 above the address's. */
+    /** The plan of a server on this machine, with an admin port 10 000 above the address's port. */
     public static ServerPlan of(String name, Endpoint address, int serverId, Path work) {
         int port = address.port();
         int adminPort = port <= 55_535 ? port + 10_000 : port - 10_000;
         return new ServerPlan(name, address, adminPort, serverId, work, Host.here(), List.of());
     }
 
-    /** The same on another host. */
+    /** A copy of this plan on another host. */
     public ServerPlan on(Host elsewhere) {
         return new ServerPlan(name, address, adminPort, serverId, work, elsewhere, settings);
     }
 
-    /** The same with other further settings. */
+    /** A copy of this plan with other further settings. */
     public ServerPlan with(List<String> lines) {
         return new ServerPlan(name, address, adminPort, serverId, work, host, lines);
     }

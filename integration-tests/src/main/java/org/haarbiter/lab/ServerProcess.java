@@ -44,10 +44,10 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     /**
-     * What a service manager does for the process. It is checked ten times a second.
+     * The supervision that a service manager gives the process. The process is checked ten times a second.
      *
-     * @param restartCode started again when it ends with this
-     * @param startRequest started again when this file appears while it doesn't run; the file is deleted
+     * @param restartCode the exit code after which the process is started again
+     * @param startRequest a file that starts the process again if it appears while the process doesn't run; the file is deleted
      */
     public record Supervision(int restartCode, Path startRequest) {}
 
@@ -65,30 +65,30 @@ public final class ServerProcess implements AutoCloseable {
     private final @Nullable Supervision supervision;
     private final boolean launches;
     private @Nullable Process process;
-    /** What the launcher has started; null until it was seen. */
+    /** The process that the launcher has started; null until it was seen. */
     private @Nullable ProcessHandle launched;
 
     private boolean closed;
 
     /**
-     * A process that isn't started yet, and that nobody supervises.
+     * Creates an unsupervised process that isn't started yet.
      *
-     * @param name for messages
+     * @param name the name for messages
      * @param command program and arguments
-     * @param log where its output is appended
+     * @param log the file to which the output is appended
      */
     public ServerProcess(String name, Host host, List<String> command, Path log) {
         this(name, host, command, log, null);
     }
 
-    /** The same, with somebody who starts it again. */
+    /** Creates a process that isn't started yet, with a supervision that starts it again. */
     public ServerProcess(String name, Host host, List<String> command, Path log, @Nullable Supervision supervision) {
         this(name, host, command, log, supervision, false);
     }
 
     /**
-     * The same for a program that starts the server as its only Java child, and ends right after it: signals and the pid are the
-     * server's, from the moment it exists.
+     * Creates a process for a launcher: a program that starts the server as its only Java child, and ends right after it. Signals and
+     * the pid refer to the server, from the moment it exists.
      */
     static ServerProcess launcher(String name, Host host, List<String> command, Path log) {
         return new ServerProcess(name, host, command, log, null, true);
@@ -144,7 +144,7 @@ public final class ServerProcess implements AutoCloseable {
         }
     }
 
-    /** Starts it; does nothing when it runs. */
+    /** Starts the process; does nothing if it runs. */
     public synchronized void start() throws IOException {
         if (isAlive()) {
             return;
@@ -269,7 +269,7 @@ public final class ServerProcess implements AutoCloseable {
         }
     }
 
-    /** What the process that was started last ended with; 128 + N after signal N. Throws while it runs. */
+    /** The exit code of the process that was started last; 128 + N after signal N. Throws while the process runs. */
     public synchronized int exitCode() {
         return started().exitValue();
     }
@@ -295,7 +295,7 @@ public final class ServerProcess implements AutoCloseable {
         return process;
     }
 
-    /** Kills it and waits for its end. */
+    /** Kills the process and waits for its end. */
     @Override
     public void close() throws IOException {
         synchronized (this) {

@@ -34,11 +34,11 @@ public final class Servers {
      * A server program.
      *
      * @param path the executable
-     * @param version what it says of itself, such as {@code 9.7.4}
+     * @param version the version that the program reports, such as {@code 9.7.4}
      */
     public record Program(Path path, String version) {}
 
-    /** Where servers and the templates of their data directories are kept. */
+    /** The directory for the servers and for the templates of their data directories. */
     public static Path directory() {
         String given = System.getenv("HA_SERVERS_DIR");
         if (given != null && !given.isEmpty()) {
@@ -47,7 +47,7 @@ public final class Servers {
         return Path.of(System.getProperty("user.home"), ".cache", "ha-arbiter");
     }
 
-    /** Where the clients of Node.js are; see {@code scripts/install-servers.sh clients}. */
+    /** The directory of the Node.js clients; see {@code scripts/install-servers.sh clients}. */
     public static Path clientModules() {
         Path modules = directory().resolve("clients").resolve("node_modules");
         if (!Files.isDirectory(modules)) {
@@ -159,8 +159,8 @@ public final class Servers {
     /**
      * Runs a program of the PATH to its end.
      *
-     * @return what it printed
-     * @throws IOException with that, where it ended with an error
+     * @return the program's output
+     * @throws IOException if the program ended with an error; the message contains the output
      */
     public static String run(String program, String... arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(onPath(program).toString()));
@@ -179,8 +179,8 @@ public final class Servers {
     }
 
     /**
-     * The library that gives a program another wall clock when it is preloaded. With {@code HA_LIBFAKETIME} set that one, else
-     * where Debian puts it.
+     * The library that gives a program another wall clock when it is preloaded. The path is {@code HA_LIBFAKETIME} if that is set, and
+     * otherwise the path where Debian puts the library.
      */
     public static Path faketime() {
         String given = System.getenv("HA_LIBFAKETIME");

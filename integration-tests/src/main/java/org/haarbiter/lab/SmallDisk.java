@@ -13,7 +13,7 @@ import java.util.List;
  */
 public final class SmallDisk implements AutoCloseable {
 
-    /** An agent says that a disk is full from here on. */
+    /** The free space at which an agent begins to report a disk as full. */
     private static final long LEAST_LEFT = 1 << 20;
 
     private static final long MOST_CRUMBS = 16L << 20;
@@ -66,7 +66,7 @@ public final class SmallDisk implements AutoCloseable {
         return disk;
     }
 
-    /** Takes all room that is left, without a write that would hold up others. */
+    /** Fills all remaining space, without a write that would hold up other writers. */
     public void fill() throws IOException {
         long room = Files.getFileStore(directory).getUsableSpace();
         // What is in use by then, and the crumbs, go to whoever is quickest; it ends where there is no room for more.
@@ -90,12 +90,12 @@ public final class SmallDisk implements AutoCloseable {
         Files.deleteIfExists(ballast);
     }
 
-    /** Whoever writes waits, from now on for so long. It ends by itself, also without this JVM. */
+    /** Blocks all writers from now on, for the given time. The hang ends by itself, also without this JVM. */
     public void hang(int seconds) throws IOException {
         background("fsfreeze -f \"$0\"; sleep " + seconds + "; fsfreeze -u \"$0\"");
     }
 
-    /** For so long, whoever writes waits for most of each fifth of a second. It ends by itself, also without this JVM. */
+    /** Blocks all writers for most of each fifth of a second, for the given time. The slowness ends by itself, also without this JVM. */
     public void slow(int seconds) throws IOException {
         background("i=0; while [ $i -lt " + seconds * PULSES_PER_SECOND
                 + " ]; do i=$((i+1)); fsfreeze -f \"$0\"; sleep 0.15; fsfreeze -u \"$0\"; sleep 0.05; done");

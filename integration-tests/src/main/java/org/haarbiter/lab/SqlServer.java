@@ -7,19 +7,19 @@ import java.sql.SQLException;
 /** A real MySQL or MariaDB server: read only at each start, no replication running, no semi-synchronous replication. */
 public interface SqlServer extends DatabaseServer {
 
-    /** Number in replication. */
+    /** The server's number in replication. */
     int serverId();
 
     /** The port for administration, on the same address. */
     int adminPort();
 
-    /** Where its programs are: the one that reads binary logs, for one. */
+    /** The directory of the server's programs, such as the reader of binary logs. */
     Path tools();
 
-    /** A shell command that stops it. */
+    /** A shell command that stops the server. */
     String stopCommand();
 
-    /** A shell command that has it started again. */
+    /** A shell command that has the server started again. */
     String startCommand();
 
     /** JDBC address for an account, with the password in it, in the schema {@code app}. */

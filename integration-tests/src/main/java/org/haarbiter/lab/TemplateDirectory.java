@@ -19,7 +19,7 @@ import java.util.List;
  */
 final class TemplateDirectory {
 
-    /** One thread of this JVM at a time; the file lock below keeps out other JVMs only. */
+    /** The lock that admits one thread of this JVM at a time. The file lock below keeps out other JVMs only. */
     private static final Object ONE_AT_A_TIME = new Object();
 
     /** Fills an empty directory. */

@@ -6,9 +6,7 @@ import java.util.List;
 import java.util.Optional;
 import org.haarbiter.words.Endpoint;
 
-/**
- * What a client saw acknowledged, in the order in which it saw it. All times are {@link System#nanoTime()} of one JVM.
- */
+/** The acknowledgements that a client saw, in the order in which it saw them. All times are {@link System#nanoTime()} of one JVM. */
 public final class WriteHistory {
 
     private static final double NANOS_PER_MILLI = 1e6;
@@ -25,11 +23,11 @@ public final class WriteHistory {
     public record Acknowledgement(long id, Endpoint server, long connectedNanos, long sentNanos, long ackedNanos) {}
 
     /**
-     * What a fault did to the client. Milliseconds are counted from the fault.
+     * The outage that a fault caused for the client. Milliseconds are counted from the fault.
      *
-     * @param lastOldMillis the last acknowledgement by the old server; negative when it was before the fault
+     * @param lastOldMillis the last acknowledgement by the old server; negative if it was before the fault
      * @param firstNewMillis the first acknowledgement by any other server, on any connection
-     * @param newServer that server
+     * @param newServer the server that gave this first acknowledgement
      * @param firstFreshMillis the first acknowledgement by another server on a connection that began to be opened after the
      *     fault
      */
@@ -51,7 +49,7 @@ public final class WriteHistory {
         this.acknowledgements = List.copyOf(sorted);
     }
 
-    /** All, by the time of acknowledgement. */
+    /** All acknowledgements, ordered by their time. */
     public List<Acknowledgement> acknowledgements() {
         return acknowledgements;
     }
@@ -118,18 +116,19 @@ public final class WriteHistory {
     }
 
     /**
-     * How long two servers acknowledged writes at the same time: from the first acknowledgement by a second server to the
-     * last by the one that was first in this history; 0 when they don't overlap. Give it the part of one switch
-     * ({@link #between}). The times are those of the client's threads, so a thread that was kept waiting for a processor
-     * can make it look too long, never too short.
+     * How long two servers acknowledged writes at the same time; 0 if they don't overlap. The overlap runs from a second server's first
+     * acknowledgement to the last acknowledgement by this history's first server. Call this method on the part of one switch
+     * ({@link #between}). The times come from the client's threads. So a thread that waited for a processor can make the overlap look
+     * too long, never too short.
      */
     public double twoWritersMillis() {
         return overlapMillis(false);
     }
 
     /**
-     * The same, but counting only writes that the first server acknowledged and that were sent after the second server's first
-     * acknowledgement had been read. Anything above 0 proves that two servers took writes at once.
+     * The proven time for which two servers acknowledged writes at once. It counts only writes that the first server acknowledged and
+     * that were sent after the second server's first acknowledgement had been read. Anything above 0 proves that two servers took writes
+     * at once.
      */
     public double provenTwoWritersMillis() {
         return overlapMillis(true);

@@ -24,36 +24,35 @@ import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
 /**
- * A client that writes all the time, and the checker of what it was told. Each write inserts one number that was never used
- * before; what became of a write that wasn't answered stays open, so it is never counted
- * as acknowledged.
+ * A client that writes all the time, and checks the acknowledgements that it got. Each write inserts one number that was never used
+ * before. The outcome of an unanswered write stays open, so it is never counted as acknowledged.
  *
- * <p>Besides the connections that carry the load, scouts look for the first server that takes a write: during silence they
- * ask whom the client asks every few milliseconds and try each address that is named at once, one attempt at a time for an
- * address, so that a connection that hangs on a dead server hides nothing. With {@link AnyMember} a scout tries each member all the
- * time, so that two servers that take writes at once are seen.
+ * <p>Besides the connections that carry the load, scouts look for the first server that takes a write. During silence they repeat
+ * the client's lookup every few milliseconds, and try each returned address at once. They make one attempt at a time for an address,
+ * so a connection that hangs on a dead server hides nothing. With {@link AnyMember} a scout tries each member all the time, so that
+ * two servers that take writes at once are seen.
  *
- * <p>Threads: the load has its own; every method may be called from any.
+ * <p>Threads: the load has its own; every method may be called from any thread.
  */
 public final class WriteLoad implements AutoCloseable {
 
     private static final Duration LOOKUP_TIMEOUT = Duration.ofMillis(50);
     private static final int LONGEST_ATTEMPTS_BEHIND = 10;
-    /** Three members that refuse a write every 2 ms would take more of a small machine than the load itself. */
+    /** The pause of a scout. Three members that refuse a write every 2 ms would take more of a small machine than the load itself. */
     private static final int SCOUT_PAUSE_MILLIS = 20;
 
     private static final int REHEARSALS = 20;
 
-    /** Between two looks of a caller that waits; what it waits for is timed by the writers. */
+    /** The polling interval of a caller that waits. The awaited event itself is timed by the writers. */
     private static final long AWAIT_NANOS = 10_000_000L;
-    /** A load connection without the scouts' word tries again by itself after this long. */
+    /** The time after which a load connection retries by itself if no scout has succeeded. */
     private static final long OWN_RETRY_NANOS = 20_000_000L;
 
     /** Where a client looks for the primary. */
     public sealed interface Target permits DnsName, Sentinels, AnyMember {}
 
     /**
-     * By a name, asked of one DNS server at each connect; nothing else is known.
+     * A target that finds the primary by a name, asked of one DNS server at each connect. The client knows nothing else.
      *
      * @param dns the server to ask
      * @param name the name of the writable server
@@ -62,10 +61,10 @@ public final class WriteLoad implements AutoCloseable {
     public record DnsName(Endpoint dns, String name, int port) implements Target {}
 
     /**
-     * By asking Redis Sentinels, or what answers like them; nothing else is known.
+     * A target that finds the primary by asking Redis Sentinels, or servers that answer like them. The client knows nothing else.
      *
-     * @param addresses one is asked as long as it answers, then the next
-     * @param group as they call it
+     * @param addresses the Sentinels; one is asked as long as it answers, then the next
+     * @param group the Sentinels' name for the group
      */
     public record Sentinels(List<Endpoint> addresses, String group) implements Target {
         /** Copies the list. */
@@ -75,9 +74,9 @@ public final class WriteLoad implements AutoCloseable {
     }
 
     /**
-     * By trying every member.
+     * A target that finds the primary by trying every member.
      *
-     * @param members their addresses
+     * @param members the members' addresses
      */
     public record AnyMember(List<Endpoint> members) implements Target {
         /** Copies the list. */
@@ -87,17 +86,17 @@ public final class WriteLoad implements AutoCloseable {
     }
 
     /**
-     * How the client behaves.
+     * The client's behaviour.
      *
-     * @param connections connections that carry the load; 1 to 64
-     * @param writesPerSecond over all of them; 1 to 20 000
+     * @param connections the number of connections that carry the load; 1 to 64
+     * @param writesPerSecond the rate over all connections; 1 to 20 000
      * @param connectTimeoutMillis at least 1
-     * @param socketTimeoutMillis after which a connection without answer is given up; at least 1
-     * @param firstId first number written
-     * @param warm servers to which one more connection is held open, as an application's readers would: MySQL's logins are
+     * @param socketTimeoutMillis the time after which a connection without an answer is given up; at least 1
+     * @param firstId the first number written
+     * @param warm servers to which one more connection is held open, as an application's readers would do. MySQL's logins are
      *     quick only for an account that it has seen since its start (1 ms, else 6 ms)
-     * @param host where the client runs
-     * @param client how it speaks with the servers
+     * @param host the host on which the client runs
+     * @param client the client that speaks with the servers
      */
     public record Behaviour(
             int connections,
@@ -124,18 +123,18 @@ public final class WriteLoad implements AutoCloseable {
             }
         }
 
-        /** By JDBC, limits of 500 ms to connect and 1 s to answer, from number 1, on this machine. */
+        /** The default behaviour: JDBC, limits of 500 ms to connect and 1 s to answer, numbers from 1, on this machine. */
         public static Behaviour of(int connections, int writesPerSecond) {
             return new Behaviour(
                     connections, writesPerSecond, 500, 1_000, 1, List.of(), Host.here(), DataClient.jdbc());
         }
 
-        /** The same with limits of 10 s, where a write that fails says something of the server, and not of a busy machine. */
+        /** A copy with limits of 10 s, so that a failed write says something about the server, and not about a busy machine. */
         public Behaviour patient() {
             return new Behaviour(connections, writesPerSecond, 10_000, 10_000, firstId, warm, host, client);
         }
 
-        /** The same, holding a connection to each of these servers. */
+        /** A copy that holds a connection to each of the given servers. */
         public Behaviour warming(List<Endpoint> servers) {
             return new Behaviour(
                     connections,
@@ -148,13 +147,13 @@ public final class WriteLoad implements AutoCloseable {
                     client);
         }
 
-        /** The same from another first number. */
+        /** A copy with another first number. */
         public Behaviour startingAt(long id) {
             return new Behaviour(
                     connections, writesPerSecond, connectTimeoutMillis, socketTimeoutMillis, id, warm, host, client);
         }
 
-        /** The same on another host. */
+        /** A copy that runs on another host. */
         public Behaviour on(Host elsewhere) {
             return new Behaviour(
                     connections,
@@ -167,7 +166,7 @@ public final class WriteLoad implements AutoCloseable {
                     client);
         }
 
-        /** The same in another way of speaking with the servers. */
+        /** A copy that speaks with the servers through another client. */
         public Behaviour by(DataClient other) {
             return new Behaviour(
                     connections,
@@ -181,7 +180,7 @@ public final class WriteLoad implements AutoCloseable {
         }
     }
 
-    /** A connection that knows where it goes. */
+    /** A connection, together with its server's address. */
     private record Link(Endpoint server, DataClient.Session session, long connectedNanos) {}
 
     private final Target target;
@@ -234,8 +233,8 @@ public final class WriteLoad implements AutoCloseable {
     }
 
     /**
-     * Does what an outage will ask for, before there is one. The driver loads its classes for a server's error at the
-     * first such error, and a first connect runs uncompiled: 20 ms each that would be counted as outage.
+     * Rehearses the work of an outage before one happens. The driver loads its classes for a server's error at the first such error, and
+     * a first connect runs uncompiled. Each takes 20 ms, which would be counted as outage.
      */
     private void rehearse() {
         Endpoint server = lastServer;
@@ -330,9 +329,9 @@ public final class WriteLoad implements AutoCloseable {
     }
 
     /**
-     * All connections of the load break at once, and on few processors their retries would delay the one that counts: so
-     * they wait for a scout's success, and who has somebody to ask also tries by itself now and then. Without that only
-     * the scouts know where to go.
+     * True if a load connection may try again. All load connections break at once, and on few processors their retries would delay the
+     * attempt that counts. So they wait for a scout's success. A client that has a lookup also retries by itself now and then. Without a
+     * lookup only the scouts know where to go.
      */
     private boolean mayTry(long brokenNanos, long triedNanos) {
         return lastAckedNanos - brokenNanos > 0
@@ -344,7 +343,7 @@ public final class WriteLoad implements AutoCloseable {
         return server == null ? null : connect(server);
     }
 
-    /** What the target says now. Belongs to one thread. */
+    /** Resolves the target to the primary's current address. Belongs to one thread. */
     private final class Resolver implements AutoCloseable {
         private final @Nullable Lookup lookup;
 
@@ -365,7 +364,7 @@ public final class WriteLoad implements AutoCloseable {
             }
         }
 
-        /** Whether a server that refuses writes is still the one to ask; an unanswered question changes nothing. */
+        /** True if the target still names a server that refuses writes. An unanswered lookup changes nothing. */
         boolean stillNames(Endpoint server) {
             Endpoint now = current();
             return now == null || now.equals(server);
@@ -379,7 +378,7 @@ public final class WriteLoad implements AutoCloseable {
         }
     }
 
-    /** Whom this client asks; null where it tries everybody. */
+    /** The lookup that this client uses; null if the client tries every member. */
     private @Nullable Lookup lookup() throws IOException {
         if (target instanceof DnsName name) {
             return new ByName(new NameLookup(name.dns(), parse(name.name()), LOOKUP_TIMEOUT), name.port());
@@ -412,7 +411,7 @@ public final class WriteLoad implements AutoCloseable {
     private enum Outcome {
         ACKNOWLEDGED,
         REFUSED,
-        /** The server has it and may lose it: the client may neither count on it nor write it again. */
+        /** The server has the write but may lose it: the client may neither count on the write nor repeat it. */
         UNKNOWN,
         BROKEN
     }
@@ -486,7 +485,7 @@ public final class WriteLoad implements AutoCloseable {
         }
     }
 
-    /** One fresh connection; asked again and again while it is refused and everything else is silent. */
+    /** Tries to write on one fresh connection. Repeats the write while it is refused and no other write is acknowledged. */
     private void tryOnce(Endpoint server) {
         try {
             Link link = connect(server);
@@ -536,7 +535,7 @@ public final class WriteLoad implements AutoCloseable {
         drop(link);
     }
 
-    /** Short while nothing is acknowledged: then this scout's next write may be the one that ends the outage. */
+    /** Pauses before a retry. The pause is short while nothing is acknowledged, since this scout's next write may end the outage. */
     private void pauseBeforeRetry() {
         LockSupport.parkNanos(behaviour.client().retryMillis() * 1_000_000L);
     }
@@ -591,12 +590,12 @@ public final class WriteLoad implements AutoCloseable {
 
     // ---- what became of it ----
 
-    /** What was acknowledged so far. */
+    /** The writes that were acknowledged so far. */
     public WriteHistory history() {
         return new WriteHistory(List.copyOf(acknowledged));
     }
 
-    /** How often each kind of failure was met so far, by its text. Failures are what a client lives with; this tells which. */
+    /** The count of each kind of failure so far, by its text. A client has to live with failures; this map tells which occurred. */
     public Map<String, Long> failures() {
         Map<String, Long> counts = new TreeMap<>();
         failures.forEach((text, count) -> counts.put(text, count.get()));
@@ -613,7 +612,7 @@ public final class WriteLoad implements AutoCloseable {
         return nextId.get();
     }
 
-    /** Waits until so many writes in all were acknowledged and the client is ready to be disturbed. */
+    /** Waits until the given total of writes was acknowledged and the client is ready to be disturbed. */
     public void awaitAcknowledged(int writes, Duration limit) {
         await(writes + " acknowledged writes", limit, () -> rehearsed && acknowledged.size() >= writes);
     }
@@ -628,7 +627,7 @@ public final class WriteLoad implements AutoCloseable {
         });
     }
 
-    /** Waits until the outage that a fault of {@code old} made is over, and tells of it. */
+    /** Waits until the outage that a fault of {@code old} caused is over, and returns that outage. */
     public WriteHistory.Outage awaitOutageEnd(long faultNanos, Endpoint old, Duration limit) {
         await("a write acknowledged by another server than " + old, limit, () -> {
             Endpoint last = lastServer;
@@ -652,7 +651,7 @@ public final class WriteLoad implements AutoCloseable {
     }
 
     /**
-     * The acknowledged numbers that the server doesn't have: what was lost. Ask once the server has applied everything, and
+     * The lost writes: the acknowledged numbers that the server doesn't have. Call this once the server has applied everything, and
      * best after {@link #close}.
      */
     public SortedSet<Long> verify(DatabaseServer server) throws IOException {
@@ -664,7 +663,7 @@ public final class WriteLoad implements AutoCloseable {
         return missing;
     }
 
-    /** Stops writing; what was seen stays readable. */
+    /** Stops writing; the history stays readable. */
     @Override
     public void close() {
         running = false;

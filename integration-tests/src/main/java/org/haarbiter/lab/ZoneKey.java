@@ -25,7 +25,7 @@ public record ZoneKey(String name, String secret) {
         return "key \"" + name + "\" { algorithm hmac-sha256; secret \"" + secret + "\"; };\n";
     }
 
-    /** Never the secret. */
+    /** Names the key, and never shows the secret. */
     @Override
     public String toString() {
         return "key " + name;

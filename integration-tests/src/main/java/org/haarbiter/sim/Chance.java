@@ -1,6 +1,9 @@
 package org.haarbiter.sim;
 
-/** Chance from a seed (SplitMix64). Each part of the world gets its own, so that one more draw here moves nothing there. */
+/**
+ * Random numbers from a seed (SplitMix64). Each part of the world gets its own generator, so an extra draw in one part changes no
+ * other part.
+ */
 final class Chance {
     private static final long GAMMA = 0x9E3779B97F4A7C15L;
     private long state;
@@ -36,7 +39,7 @@ final class Chance {
         return below(100) < chance;
     }
 
-    /** From one to the other, both included, in milliseconds; returned in nanoseconds with a random fraction. */
+    /** A random duration between two bounds in milliseconds, both included. The result is in nanoseconds, with a random fraction. */
     long millis(int from, int to) {
         return from * 1_000_000L + Long.remainderUnsigned(next(), Math.max(1, (to - from) * 1_000_000L));
     }

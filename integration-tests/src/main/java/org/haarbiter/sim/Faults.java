@@ -10,7 +10,7 @@ import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.words.PositionKind;
 
-/** What goes wrong, and its mending. */
+/** Injects faults into the world, and heals them. */
 final class Faults {
     private final World world;
     private final Chance chance;
@@ -20,7 +20,7 @@ final class Faults {
         this.chance = chance;
     }
 
-    /** Lets something go wrong now and then until the end; compound faults are as common as single ones. */
+    /** Injects a fault now and then until the end. Compound faults are as common as single faults. */
     void between(long end) {
         world.timeline.after(chance.percent(40) ? chance.millis(0, 60) : chance.millis(100, 1_800), () -> {
             if (world.timeline.now() < end) {
@@ -31,8 +31,8 @@ final class Faults {
     }
 
     /**
-     * What operators and applications do to servers that are well: a statement of a replica's own, an error that stops an applier for
-     * good. Of a chance of its own, so that other faults stay where they were.
+     * Injects mishaps that operators and applications cause on healthy servers: a replica's own statement, or an error that stops an
+     * applier for good. They use a random source of their own, so that other faults stay where they were.
      */
     void untidy(Chance own, long end) {
         if (!own.percent(30)) {
@@ -59,7 +59,7 @@ final class Faults {
         return world.groups.get(chance.below(world.groups.size()));
     }
 
-    /** Mostly the one that matters. */
+    /** Picks a random server of the group, mostly the primary. */
     private SimServer server(SimGroup group) {
         Group committed = world.committed(group);
         if (committed != null && chance.percent(50)) {
@@ -107,7 +107,7 @@ final class Faults {
         }
     }
 
-    /** What befalls many groups at once. */
+    /** Injects a fault that hits many groups at once. */
     private void ofMany() {
         SimMaster leader = world.leader();
         boolean resets = chance.percent(50);
@@ -158,7 +158,7 @@ final class Faults {
         });
     }
 
-    /** What single faults find too rarely: several, each at the worst moment. */
+    /** Injects several faults, each at the worst moment. Single faults find such cases too rarely. */
     private void compound(SimGroup group) {
         Group committed = world.committed(group);
         SimMaster leader = world.leader();
@@ -205,7 +205,7 @@ final class Faults {
         }
     }
 
-    /** No master is left for longer than a lease; something else may go wrong meanwhile. */
+    /** Kills all masters for longer than a lease. Something else may go wrong meanwhile. */
     private void withoutMasters(SimGroup group, SimServer primary, SimServer other) {
         world.timeline.note("compound: all masters are gone");
         long until = chance.millis(1_200, 4_500);
@@ -217,7 +217,7 @@ final class Faults {
         }
     }
 
-    /** The primary and the masters don't reach each other, and its peers let it go on; something else goes wrong meanwhile. */
+    /** Cuts the primary off from the masters, while its peers let it go on. Something else goes wrong meanwhile. */
     private void heardByPeersAlone(SimGroup group, SimServer primary, SimServer other) {
         world.timeline.note("compound: " + primary.name + " is heard by its peers alone");
         for (SimMaster master : world.masters) {
@@ -239,7 +239,7 @@ final class Faults {
         }
     }
 
-    /** A primary that goes on by its peers' permission is cut off from them, too, while somebody else is promoted. */
+    /** Cuts off a primary that runs on a lease from its peers, now from the peers too, while another member is promoted. */
     private void outlivedPermission(SimGroup group, SimServer primary, SimServer other) {
         world.timeline.note("compound: " + primary.name + " is heard by its peers alone, and then by nobody");
         for (SimMaster master : world.masters) {
@@ -281,7 +281,7 @@ final class Faults {
         });
     }
 
-    /** The primary's agent is restarted in good order when it is cut off, or is being opened. */
+    /** Restarts the primary's agent cleanly while the primary is cut off, or is being opened. */
     private void restartedUnheard(SimGroup group, SimServer primary) {
         world.timeline.note("compound: the agent of " + primary.name + " is restarted while nobody hears it");
         if (chance.percent(30)) {
@@ -363,7 +363,7 @@ final class Faults {
         });
     }
 
-    /** A person wants a switch while the primary hangs; then nobody hears of it, and it goes on. */
+    /** An operator asks for a switch while the primary hangs. Then the primary is cut off from the masters, and resumes. */
     private void hungWhileDrained(SimGroup group, SimServer primary, SimServer other) {
         world.timeline.note("compound: " + primary.name + " hangs, is drained, is cut off, and goes on");
         hang(primary, chance.millis(1_300, 3_500));
@@ -376,7 +376,7 @@ final class Faults {
         });
     }
 
-    /** The leader's answers are on their way for long when the primary is cut off. */
+    /** Delays the leader's answers, so that they are still under way when the primary is cut off. */
     private void lateAnswers(SimServer primary) {
         world.timeline.note("compound: answers to " + primary.name + " come late, and it is cut off");
         for (SimMaster master : world.masters) {
@@ -400,7 +400,7 @@ final class Faults {
         later(1_500, 3_500, this::heal);
     }
 
-    /** A person adopts a group of which not everybody is there. */
+    /** An operator adopts a group while a member is missing. */
     private void adoption(SimGroup group) {
         SimServer gone = group.servers.get(chance.below(group.servers.size()));
         SimServer head = group.servers.get(chance.below(group.servers.size()));
@@ -418,7 +418,7 @@ final class Faults {
         }
     }
 
-    /** The primary is cut off while the leadership moves, and a person wants a switch at once. */
+    /** The primary is cut off while the leadership moves, and an operator asks for a switch at once. */
     private void handover(SimGroup group, SimServer primary, SimMaster leader, SimServer other) {
         world.timeline.note("compound: " + primary.name + " is cut off while " + leader.name + " hands over");
         if (chance.percent(50)) {
@@ -445,7 +445,7 @@ final class Faults {
         }
     }
 
-    /** Every follower loses its connection and comes back, and the primary dies soon after. */
+    /** Every replica loses its connection and comes back, and the primary dies soon after. */
     private void brokenConnections(SimGroup group, SimServer primary) {
         world.timeline.note("compound: followers of " + primary.name + " connect anew, and then it dies");
         int rounds = 1 + chance.below(3);
@@ -455,7 +455,7 @@ final class Faults {
         later(150 * (rounds - 1) + 20, 150 * rounds + 50, () -> kill(primary));
     }
 
-    /** A candidate that still applies is cut off, and a person wants another one: it must not open when it is done. */
+    /** A candidate that still applies is cut off, and an operator asks for another candidate. The first must not open when it is done. */
     private void strandedCandidate(SimGroup group, SimServer primary) {
         world.timeline.note("compound: whoever follows " + primary.name + " applies slowly and will be cut off");
         for (SimServer server : group.servers) {
@@ -518,7 +518,7 @@ final class Faults {
         });
     }
 
-    /** The leader and the primary see each other and nobody else does: it goes on answering, and another is elected. */
+    /** The leader and the primary reach only each other. The leader goes on answering, while another master is elected. */
     private void deposed(SimServer primary, SimMaster leader) {
         world.timeline.note("compound: " + leader.name + " is deposed, and only " + primary.name + " still hears it");
         for (SimMaster master : world.masters) {
@@ -530,7 +530,7 @@ final class Faults {
         }
     }
 
-    /** A replica restarts; no master hears of it any more, but the primary does. */
+    /** A replica restarts. No master hears the replica any more, but the primary does. */
     private void cutOffReplica(SimServer primary, SimServer replica) {
         world.timeline.note("compound: " + replica.name + " restarts and only " + primary.name + " hears it");
         kill(replica);
@@ -579,7 +579,11 @@ final class Faults {
         });
     }
 
-    /** @param hook the service manager runs a stop hook; without a lossless log nothing else would fence, so it always does */
+    /**
+     * Kills an agent.
+     *
+     * @param hook true if the service manager runs a stop hook. Without a lossless log it always does, since nothing else would fence
+     */
     void killAgent(SimAgent agent, boolean hook) {
         if (!agent.up()) {
             return;
@@ -589,7 +593,7 @@ final class Faults {
         ended(agent, hook);
     }
 
-    /** What the service manager does when an agent ended in any other way than a clean stop. */
+    /** Acts as the service manager does after an agent has ended in any other way than a clean stop. */
     private void ended(SimAgent agent, boolean hook) {
         SimServer server = agent.server;
         boolean guarded = world.shape.guarded();
@@ -625,7 +629,7 @@ final class Faults {
         }
     }
 
-    /** An upgrade: it stops in good order and is started again at once. */
+    /** Restarts an agent as an upgrade does: the agent stops cleanly and is started again at once. */
     void restartAgent(SimAgent agent) {
         if (!agent.up() || agent.frozen()) {
             return;
@@ -658,7 +662,7 @@ final class Faults {
         freezeAgent(agent, chance.percent(40) ? chance.millis(10, 80) : chance.millis(50, 3_000));
     }
 
-    /** It stands still; where it is watched for longer than the watchdog lets it, it is killed and the stop hook follows. */
+    /** Freezes an agent. A watched agent that stands still for longer than the watchdog allows is killed, and the stop hook follows. */
     void freezeAgent(SimAgent agent, long nanos) {
         if (!agent.up() || agent.frozen()) {
             return;
@@ -761,7 +765,7 @@ final class Faults {
         server.applyLagNanos = chance.millis(1, chance.percent(50) ? 300 : 2_000);
     }
 
-    /** Somebody changes what the arbiter has set. */
+    /** Changes a server setting that the arbiter has made. */
     private void meddle(SimGroup group, SimServer server) {
         world.count("fault-meddled");
         server.meddle(chance.below(3));
@@ -772,7 +776,10 @@ final class Faults {
         }
     }
 
-    /** Nothing of the primary's reaches its replicas; it goes on by a bounded group's nature, or somebody's meddling, and dies. */
+    /**
+     * Cuts the primary's replication to all replicas. The primary goes on, because the group is bounded or somebody meddles, and then
+     * dies.
+     */
     private void unreplicated(SimGroup group, SimServer primary) {
         world.timeline.note("compound: nothing of " + primary.name + " reaches its replicas, and it dies");
         for (SimServer other : group.servers) {
@@ -790,7 +797,7 @@ final class Faults {
         });
     }
 
-    /** Only where every server is fenced when its agent is gone, as any promise but lossless needs. */
+    /** Changes the group's policy, but only if every server is fenced when its agent is gone. Every durability but lossless needs that. */
     private void changePolicy(SimGroup group) {
         if (!world.shape.guarded()) {
             return;
@@ -833,7 +840,7 @@ final class Faults {
         }
     }
 
-    /** Everything runs, every link is fine, nothing more goes wrong. */
+    /** Heals all faults: every process runs, every link is fine, and nothing more goes wrong. */
     void healAll() {
         heal();
         world.calm = true;

@@ -21,10 +21,13 @@ import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** The real mind of an agent, driven as the agent's loop drives it, beside a server that is made up. */
+/** A simulated agent: the real core, driven as the agent's loop drives it, beside a simulated server. */
 final class SimAgent extends SimProcess {
     static final long HEARTBEAT = 100_000_000;
-    /** An agent that was started beside a server that doesn't run knows no process that could have ended. */
+    /**
+     * The observation of a server that the agent has never reached. An agent that started beside a stopped server knows no process that
+     * could have ended.
+     */
     private static final Observation NEVER_REACHED = Observation.unseen(ServerState.UNKNOWN, "nobody listens", "");
 
     private static final long COMMAND_LIMIT = 2_000_000_000L;
@@ -38,20 +41,20 @@ final class SimAgent extends SimProcess {
     private final World world;
     private final Chance chance;
 
-    /** How slow the server is to close: of its own, so that other histories stay as they are. */
+    /** The random source for how slowly the server is fenced. It is separate, so that other histories stay as they are. */
     private final Chance slowness;
 
     private final Identity identity;
     private @Nullable AgentCore core;
 
-    /** What is on its disk. */
+    /** The epoch on the agent's disk. */
     private long knownEpoch;
 
     private long heldUntil = Long.MIN_VALUE;
 
     private String wholeInstance = "";
 
-    /** The service manager starts it again only once the hook has run. */
+    /** True while the stop hook is pending. The service manager restarts the agent only after the hook has run. */
     boolean hookPending;
 
     private boolean remembering;
@@ -62,7 +65,7 @@ final class SimAgent extends SimProcess {
     private long acceptedEpoch;
     private String lastGoal = "";
 
-    /** The master that answered last: what comes early is told to this one only. */
+    /** The master that answered last. Early heartbeats go to this master only. */
     private @Nullable SimMaster leader;
 
     SimAgent(SimServer server, String site, World world, Chance chance) {
@@ -125,9 +128,9 @@ final class SimAgent extends SimProcess {
     }
 
     /**
-     * It is asked to stop, and leaves its permission on its disk.
+     * Stops the agent on request. The agent leaves its lease on its disk.
      *
-     * @return whether its server has to be fenced first; the caller sees to it
+     * @return true if the server has to be fenced first; the caller sees to that
      */
     boolean leave() {
         AgentCore present = Objects.requireNonNull(core, "only a running agent stops");
@@ -223,7 +226,7 @@ final class SimAgent extends SimProcess {
         world.heartbeat(this, toLeader ? List.of(answering) : world.masters, heartbeat);
     }
 
-    /** Writing takes a while, and an agent that ends meanwhile hasn't written. */
+    /** Writes an epoch to the agent's disk. That takes a while, and nothing is written if the agent ends meanwhile. */
     private void remember(AgentCore present, long epoch) {
         if (epoch <= knownEpoch || remembering) {
             return;
@@ -344,7 +347,7 @@ final class SimAgent extends SimProcess {
                     }));
         }
 
-        /** A statement reaches the server, unless it was given up. */
+        /** Delivers a statement to the server, unless the command was given up. */
         void statement(Runnable what) {
             if (!server.up() || server.life() != serverLife) {
                 end("the server is gone");
@@ -471,7 +474,7 @@ final class SimAgent extends SimProcess {
         });
     }
 
-    /** Commits that wait keep a server from being read-only: after a second its agent kills it. */
+    /** Makes the server read-only. Waiting commits prevent that: then the agent kills the server after a second. */
     private void readOnly(Running running, Runnable then) {
         if (!server.stranded()) {
             then.run();

@@ -13,27 +13,33 @@ import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.endpoints.RiseAndFall;
 import org.jspecify.annotations.Nullable;
 
-/** Addresses that aren't databases, which come and go, the masters' checks of them, and a person who drains and holds them. */
+/**
+ * Simulates endpoints: addresses that aren't databases, and that come and go. Also simulates the masters' checks of the endpoints,
+ * and an operator who drains and holds them.
+ */
 final class SimEndpoints {
     private static final String GROUP = "web";
     private static final int INTERVAL_MILLIS = 300;
     private static final EndpointCheck CHECK =
             new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", false, INTERVAL_MILLIS, 200, 2, 2);
 
-    /** A master says nothing of what it hasn't looked at for so long. */
+    /** The time without a probe after which a master no longer reports on an endpoint. */
     private static final long SILENT_NANOS = 3L * INTERVAL_MILLIS * 1_000_000;
 
-    /** What a leader believes was found by then: checks, the reports' way, and how long they count. */
+    /**
+     * The greatest age of a finding that a leader believes. It covers the checks, the transit of the reports, and how long reports
+     * count.
+     */
     private static final long LATELY_NANOS = 6_000_000_000L;
 
-    /** One master's. */
+    /** One master's checks of the endpoints. */
     private static final class Checks {
         long setIndex;
         final TreeMap<String, RiseAndFall> counts = new TreeMap<>();
         final TreeMap<String, Long> lookedNanos = new TreeMap<>();
     }
 
-    /** When each master last met this at each endpoint. */
+    /** The times at which each master last met success and failure at one endpoint. */
     private static final class Met {
         final TreeMap<String, Long> success = new TreeMap<>();
         final TreeMap<String, Long> failure = new TreeMap<>();
@@ -73,7 +79,7 @@ final class SimEndpoints {
         });
     }
 
-    /** Everything heals, but for endpoints: those that are down stay down, and one is up. */
+    /** Settles the endpoints when everything else heals: endpoints that are down stay down, but at least one is up. */
     void settle() {
         if (up.values().stream().noneMatch(Boolean::booleanValue)) {
             up.put("e" + (1 + chance.below(3)), true);
@@ -133,7 +139,7 @@ final class SimEndpoints {
 
     // ---- checks
 
-    /** A master has started: it knows nothing yet. */
+    /** Starts the checks of a master that has just started, and knows nothing yet. */
     void started(SimMaster master) {
         Checks own = new Checks();
         checks.put(master.name, own);
@@ -164,7 +170,7 @@ final class SimEndpoints {
         });
     }
 
-    /** What a master finds. */
+    /** A master's report of its findings. */
     EndpointReport report(SimMaster master) {
         Checks own = checks.getOrDefault(master.name, new Checks());
         TreeMap<String, EndpointReport.Finding> found = new TreeMap<>();
@@ -180,7 +186,7 @@ final class SimEndpoints {
 
     // ---- truth
 
-    /** A leader is about to judge. Most masters must have met that. */
+    /** Checks a judgement that a leader is about to make. Most masters must have found the same. */
     void believes(SimMaster leader, NameEntries.EndpointsJudged entry) {
         entry.judgements()
                 .getOrDefault(GROUP, new NameEntries.EndpointsJudged.OfEndpointGroup(0, new TreeMap<>()))
@@ -203,7 +209,7 @@ final class SimEndpoints {
                 });
     }
 
-    /** A state has been committed. */
+    /** Checks the endpoints' invariant after a state has been committed. */
     void applied() {
         EndpointGroup group = committed();
         if (group == null) {
@@ -221,7 +227,7 @@ final class SimEndpoints {
         }
     }
 
-    /** Why clients aren't sent where they should be, once everything has healed; null where they are. */
+    /** The reason why clients aren't sent to the right endpoints once everything has healed; null if they are. */
     @Nullable
     String notWell() {
         EndpointGroup group = committed();

@@ -9,7 +9,7 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** A group's servers and agents, and what it is meant to promise. */
+/** A simulated group: its servers and agents, and the policy that it is meant to have. */
 final class SimGroup {
     final String name;
     final PositionKind kind;
@@ -20,7 +20,7 @@ final class SimGroup {
     final String[] uuids;
     private int histories;
 
-    /** When a person last ordered a promotion. */
+    /** The time at which an operator last ordered a promotion. */
     long orderedAt;
 
     SimGroup(String name, PositionKind kind, Policy policy, int size, World world) {
@@ -39,7 +39,7 @@ final class SimGroup {
         return 0xa00 + ++histories;
     }
 
-    /** What it promises now. */
+    /** The group's current policy. */
     Policy policy() {
         Group committed = world.truth.newest().group(name);
         return committed == null ? policy : committed.policy();

@@ -34,12 +34,15 @@ final class SimMaster extends SimProcess {
     private static final long TICK = 50_000_000;
     private static final long ANSWER_LIMIT = 500_000_000;
 
-    /** As the master's settings make them for the agents' heartbeats. */
+    /**
+     * The least time between two rounds of answers during a switch. The gaps derive from the agents' heartbeats, as in the master's
+     * settings.
+     */
     private static final long SWITCH_GAP = SimAgent.HEARTBEAT / 20;
 
     private static final long STEADY_GAP = SimAgent.HEARTBEAT / 2;
 
-    /** Two election timeouts, as in the master's log. */
+    /** The time limit of a round: two election timeouts, as in the master's log. */
     private static final long ROUND_LIMIT = 1_000_000_000;
 
     private static final long GAP = 450_000_000;
@@ -174,7 +177,7 @@ final class SimMaster extends SimProcess {
         elected();
     }
 
-    /** The leadership is handed to it. */
+    /** Starts an election at once, because the leadership is handed to this master. */
     void campaignNow() {
         if (!leads) {
             campaign();
@@ -387,7 +390,7 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    /** Asks the other masters about whom this one doesn't hear, and lets one lead that hears more. */
+    /** Asks the other masters about the members that this master doesn't hear, and hands the lead to a master that hears more. */
     private void listenToOthers() {
         long asked = clock();
         SortedSet<MemberName> unheard = arbiter.listening().toAsk(asked);
@@ -444,7 +447,7 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    /** Whether it may have said lately that it doesn't hear a member. No two groups have a member of the same name. */
+    /** True if this master may have said lately that it doesn't hear a member. No two groups have a member of the same name. */
     boolean mayMiss(String member) {
         long now = clock();
         return !up()
@@ -558,7 +561,7 @@ final class SimMaster extends SimProcess {
         answering.takeAnswers().forEach(reply -> world.answer(this, reply.path(), reply.answer()));
     }
 
-    /** A person asks. */
+    /** Carries out an operator's command. */
     Outcome command(Command command) {
         Outcome outcome = arbiter.command(command, clock(), world.wallMillis());
         Entry entry = outcome.entry();

@@ -9,12 +9,12 @@ import java.util.TreeMap;
 /** Links between hosts, each direction of its own: delay, loss, cuts. */
 final class SimNetwork {
 
-    /** A byte stream: in order, and all or (after a reset) a beginning. */
+    /** A byte stream. It delivers in order, and delivers everything or, after a reset, a prefix. */
     static final class Stream {
-        /** Nothing that is sent from here on arrives; what is under way does. */
+        /** True if nothing that is sent from now on arrives. Messages that are under way still arrive. */
         boolean broken;
 
-        /** The receiver has hung up: nothing arrives any more. */
+        /** True if the receiver has hung up: nothing arrives any more. */
         boolean closed;
 
         private long lastAt;
@@ -34,7 +34,7 @@ final class SimNetwork {
     private final Chance chance;
     private final TreeMap<String, Link> links = new TreeMap<>();
 
-    /** The same, to find one quickly. Nothing goes through these in order. */
+    /** The links by sender and receiver, for quick lookup. No code iterates over these maps. */
     private final Map<String, Map<String, Link>> byEnds = new HashMap<>();
 
     SimNetwork(Timeline timeline, Chance chance) {
@@ -51,7 +51,11 @@ final class SimNetwork {
         return link(from, to).cut;
     }
 
-    /** @param resets connections are reset; otherwise what they carry waits for the link to heal */
+    /**
+     * Cuts the link from one host to another.
+     *
+     * @param resets true if connections are reset; otherwise their messages wait for the link to heal
+     */
     void cut(String from, String to, boolean resets) {
         if (from.equals(to)) {
             return;
@@ -93,7 +97,7 @@ final class SimNetwork {
         return base + link.slowNanos + (chance.below(200) == 0 ? chance.millis(5, 60) : 0);
     }
 
-    /** A message that may be lost, doubled, or overtaken. */
+    /** Sends a message that may be lost, duplicated, or overtaken. */
     void datagram(String from, String to, Runnable delivery) {
         Link link = link(from, to);
         if (link.cut || chance.below(500) == 0) {
@@ -105,7 +109,7 @@ final class SimNetwork {
         }
     }
 
-    /** A message on the one connection between two hosts, which is made again where it broke and the link is whole. */
+    /** Sends a message on the one connection between two hosts. A broken connection is made again if the link isn't cut. */
     void connected(String from, String to, Runnable delivery) {
         Link link = link(from, to);
         if (link.connection.broken && !link.cut) {

@@ -2,7 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.ArrayDeque;
 
-/** Something that runs, may stand still, ends, and has a clock of its own speed. */
+/** A simulated process: it runs, may freeze, ends, and has a clock of its own speed. */
 class SimProcess {
     final String name;
     final Timeline timeline;
@@ -49,7 +49,10 @@ class SimProcess {
         held.clear();
     }
 
-    /** Runs it now if the same life is still led, later if it stands still, never if it ended. */
+    /**
+     * Runs an action now if the process is still in the given life. The action runs later if the process is frozen, and never if the
+     * process has ended.
+     */
     final void arrive(int inLife, Runnable what) {
         if (!up || inLife != life) {
             return;
@@ -61,7 +64,7 @@ class SimProcess {
         }
     }
 
-    /** After so long by this process's own clock. */
+    /** Runs an action after the given time on this process's own clock. */
     final void after(long nanos, Runnable what) {
         int inLife = life;
         timeline.after((long) (nanos / rate), () -> arrive(inLife, what));

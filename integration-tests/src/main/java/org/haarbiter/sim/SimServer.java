@@ -16,10 +16,10 @@ import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A database server as MySQL, MariaDB or Redis behave where it matters to a failover: a log of numbered transactions, streams to
- * who follows, commits that wait for acknowledgements without time limit, a start that refuses clients, a crash whose
- * recovery decides over what nobody had acknowledged. Redis acknowledges at once, begins a new history with each promotion,
- * and overwrites whoever follows without a common one.
+ * A simulated database server that behaves like MySQL, MariaDB or Redis where that matters to a failover. It has a log of numbered
+ * transactions, streams to its replicas, and commits that wait for acknowledgements without time limit. Its start refuses clients,
+ * and its crash recovery decides over unacknowledged transactions. Redis acknowledges at once, begins a new history with each
+ * promotion, and overwrites a replica that has no common history.
  */
 final class SimServer extends SimProcess {
     private static final int SOURCE_TIMEOUT_MILLIS = 1_000;
@@ -35,7 +35,7 @@ final class SimServer extends SimProcess {
         final boolean acknowledges;
         final int history = SimServer.this.history;
 
-        /** The replica has no common history, and a copy of everything is on its way. */
+        /** True if the replica has no common history, and a full copy is on its way. */
         boolean copying;
 
         int sent;
@@ -66,7 +66,7 @@ final class SimServer extends SimProcess {
     private final BitSet[] holds;
     private final BitSet[] visible;
     private final BitSet[] applied;
-    /** The newest in its log of each origin, as a MariaDB server keeps it. */
+    /** The newest transaction of each origin in the server's log, as a MariaDB server keeps it. */
     private final int[] logged;
 
     private long lastHeld;
@@ -77,10 +77,10 @@ final class SimServer extends SimProcess {
     private int starts;
     boolean starting;
 
-    /** Its agent stood still or ended, nothing else fenced it, and it wasn't fenced since. */
+    /** True if the server's agent froze or ended, nothing else fenced the server, and it wasn't fenced since. */
     boolean unguarded;
 
-    /** Somebody made its commits wait for nobody, and the arbiter hasn't put that back. */
+    /** True if somebody made the server's commits wait for no replica, and the arbiter hasn't put that back. */
     boolean meddled;
 
     boolean writable;
@@ -94,52 +94,52 @@ final class SimServer extends SimProcess {
     private long sourceHeardAt = Long.MIN_VALUE;
     private boolean applying;
 
-    /** Of Redis: the history that it is in, the one that this went on from, and where; 0 for none. */
+    /** For Redis: the server's current history. The next fields hold the previous history and where it ended; 0 for none. */
     private int history;
 
     private int olderHistory;
     private int olderEnd;
 
-    /** Of Redis: it follows nobody by order, rather than a source that isn't there. */
+    /** For Redis: true if the server was ordered to follow no source, rather than following a source that isn't there. */
     private boolean master;
 
-    /** Of Redis: what it holds is of its source's history. */
+    /** For Redis: true if the server's data belongs to its source's history. */
     private boolean copied;
 
     private int written;
 
-    /** Of Redis: it was restarted and has lost some of what it had, and nobody's data has replaced the rest. */
+    /** For Redis: true if a restart has lost some of the server's data, and no other server's data has replaced the rest. */
     boolean shortened;
 
-    /** Of Redis: it was restarted, and nobody knows how what it has compares with what others have. */
+    /** For Redis: true if the server was restarted, and nobody knows how its data compares with the other servers' data. */
     boolean restarted;
 
-    /** What its agent knows that restarts have cost it; -1 where that isn't known. */
+    /** The loss that restarts have caused on this server, as its agent knows it; -1 if unknown. */
     private long lostMillis = -1;
 
     private boolean followedSinceStart;
 
-    /** Of Redis: it has followed or taken writes since its start, so that only the next restart counts. */
+    /** For Redis: true if the server has followed a source or taken writes since its start, so that only the next restart counts. */
     private boolean caughtUp = true;
 
-    /** Of MySQL: {@code relay_log_recovery}, as many have it. */
+    /** For MySQL: true if {@code relay_log_recovery} is on, as on many servers. */
     private final boolean restartDrops;
 
-    /** Of MySQL: clients are cut off, and so are replicas. */
+    /** For MySQL: true if the server is offline, which cuts off clients and replicas. */
     private boolean offline;
 
-    /** Its source has said that their histories have parted; a person sees that as replication's error. */
+    /** True if the source has said that its history and this server's have parted. An operator sees that as a replication error. */
     boolean parted;
 
-    /** A copy of another server's data is being put in place of its own; on its agent's disk. */
+    /** True while a copy of another server's data replaces this server's data. The flag is on the agent's disk. */
     boolean rebuilding;
 
     long applyLagNanos = 1_000_000;
 
-    /** Its applier has stopped with an error: it receives, and applies nothing more. */
+    /** True if the applier has stopped with an error: the server still receives, but applies nothing more. */
     boolean brokenApplier;
 
-    /** Written on it while it was a replica: nobody of the group's clients was promised that. */
+    /** The transactions that were written on this server while it was a replica. No client of the group was promised them. */
     private final BitSet own = new BitSet();
 
     private @Nullable Observation lastRunning;
@@ -211,7 +211,7 @@ final class SimServer extends SimProcess {
         return beyond(other, false);
     }
 
-    /** The same, but for what was written on a replica. */
+    /** A transaction that this server has and the other lacks, apart from those written on a replica; 0 if there is none. */
     long promisedBeyond(SimServer other) {
         return beyond(other, true);
     }
@@ -298,7 +298,10 @@ final class SimServer extends SimProcess {
         applyLater();
     }
 
-    /** It keeps nothing, what it had last saved, or everything; then it doesn't know any more of which history that is. */
+    /**
+     * Recovers a Redis server, which keeps nothing, its last snapshot, or everything. If it keeps everything, it no longer knows to
+     * which history the data belongs.
+     */
     private void recoverRedis() {
         master = false;
         source = null;
@@ -332,10 +335,10 @@ final class SimServer extends SimProcess {
 
     private int unacknowledgedAtCrash;
 
-    /** How long its log was when it opened last. */
+    /** The length of the server's log when the server last opened. */
     private int loggedAtOpening;
 
-    /** The process ends; its kernel still delivers what it had sent. */
+    /** Ends the server's process. The kernel still delivers what the process had sent. */
     void crash(String evidence) {
         if (!up()) {
             return;
@@ -388,7 +391,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Its data is given up for a copy of another's: it is empty and healthy until that is whole. */
+    /** Gives up the server's data for a copy of another server's. The server is empty and healthy until the copy is complete. */
     void rebuildBegins() {
         rebuilding = true;
         if (redis()) {
@@ -421,7 +424,7 @@ final class SimServer extends SimProcess {
         loggedAtOpening = 0;
     }
 
-    /** Its data is replaced by a copy of another's. */
+    /** Replaces the server's data by a copy of another server's. */
     void provision(SimServer from) {
         if (redis()) {
             copy(from.log, from.history);
@@ -456,7 +459,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Its connection to its source breaks; it comes back by itself. */
+    /** Breaks the server's connection to its source. The connection comes back by itself. */
     void loseConnection() {
         if (up() && dump != null) {
             dropInput();
@@ -474,7 +477,7 @@ final class SimServer extends SimProcess {
         network.datagram(name, from.name, () -> from.arrive(fromLife, () -> from.follower(this, inLife, mine)));
     }
 
-    /** Source's side: a replica has come. */
+    /** Handles a replica that has connected, on the source's side. */
     private void follower(SimServer replica, int replicaLife, long replicaAttempt) {
         if (starting || !replica.up() || replica.life() != replicaLife || replica.attempt != replicaAttempt) {
             return;
@@ -507,7 +510,7 @@ final class SimServer extends SimProcess {
         commitWhatIsAcknowledged();
     }
 
-    /** From where the replica stands, where that is part of this history, or else with a copy of everything. */
+    /** Feeds a replica from its position if that is part of this history, and otherwise with a full copy. */
     private void feed(Dump next, long replicaAttempt) {
         SimServer replica = next.replica;
         int offset = replica.log.size();
@@ -660,7 +663,7 @@ final class SimServer extends SimProcess {
         });
     }
 
-    /** Somebody runs a statement on a replica that writes to its binary log, as FLUSH PRIVILEGES does. */
+    /** Runs a statement on a replica that writes to the replica's binary log, as FLUSH PRIVILEGES does. */
     void writeOfItsOwn() {
         if (!mysql() || !answers() || writable || !follows()) {
             return;
@@ -676,7 +679,7 @@ final class SimServer extends SimProcess {
         dumps.forEach(this::push);
     }
 
-    /** It has caught up, and lags no more. */
+    /** Lets the server catch up, and ends its lag. */
     void applyNow() {
         applyLagNanos = 1_000_000;
         if (up() && !frozen() && !starting && !brokenApplier) {
@@ -727,7 +730,7 @@ final class SimServer extends SimProcess {
         logged[origin(transaction)] = Math.max(logged[origin(transaction)], sequence(transaction));
     }
 
-    /** A client tries to write. */
+    /** Simulates a client's attempt to write. */
     void write() {
         if (!up() || frozen() || starting || !writable || waiting.size() >= 4) {
             return;
@@ -748,7 +751,7 @@ final class SimServer extends SimProcess {
         commitWhatIsAcknowledged();
     }
 
-    /** Acknowledged at once, if as many replicas are attached as are asked for. */
+    /** Takes a write and acknowledges it at once, if the required number of replicas is attached. */
     private void writeUnlessAlone() {
         if (attached() < required) {
             return;
@@ -771,7 +774,7 @@ final class SimServer extends SimProcess {
         clientsThere = false;
     }
 
-    /** A replica that refuses writes and receives from its source. */
+    /** True if the server is a replica that refuses writes and receives from its source. */
     boolean follows() {
         return !writable && dump != null;
     }
@@ -803,8 +806,8 @@ final class SimServer extends SimProcess {
     }
 
     /**
-     * Commits wait for acknowledgements, and their clients are gone. They are in its log, not in its position, and will be in
-     * its position some day; only an acknowledgement or the end of the process ends them.
+     * True if commits wait for acknowledgements, and their clients are gone. Such commits are in the server's log, but not yet in its
+     * position, which will include them some day. Only an acknowledgement or the end of the process ends them.
      */
     boolean stranded() {
         return !waiting.isEmpty();
@@ -822,7 +825,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Its source is an address at which nobody answers. */
+    /** Sets the server's source to an address at which nobody answers. */
     private void followNobody() {
         master = false;
         source = null;
@@ -876,7 +879,7 @@ final class SimServer extends SimProcess {
         group.world.truth.opened(this, epoch);
     }
 
-    /** A server that is promoted writes on in a history of its own; one that was primary all the time doesn't. */
+    /** Begins a new history if the server is being promoted. A server that was primary all the time keeps its history. */
     private void beginHistory() {
         if (!master) {
             olderHistory = history;
@@ -900,7 +903,10 @@ final class SimServer extends SimProcess {
         done.ended(null);
     }
 
-    /** Another agent knows less of a MariaDB server: what it had received before its start shows only until it follows. */
+    /**
+     * Accounts for a new agent, which knows less about a MariaDB server. What the server had received before its start is visible only
+     * until the server follows.
+     */
     void meetsNewAgent() {
         if (group.kind == PositionKind.MARIADB_GTID && followedSinceStart) {
             lostMillis = -1;
@@ -935,7 +941,10 @@ final class SimServer extends SimProcess {
         done.ended(null);
     }
 
-    /** What its agent finds. MySQL and MariaDB count how often they were made to wait for nobody, also where that was put back since. */
+    /**
+     * The number of acknowledgers that the agent finds. MySQL and MariaDB count how often they were made to wait for no replica, even if
+     * that was put back since.
+     */
     private int waitsFor() {
         return meddled && !redis() ? 0 : required;
     }
@@ -947,7 +956,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Somebody changes a setting behind the arbiter's back. */
+    /** Changes a setting behind the arbiter's back. */
     void meddle(int what) {
         if (!answers()) {
             return;
@@ -963,7 +972,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** A person sets it up before any agent is there. */
+    /** Sets the server up as an operator does before there is an agent. */
     void configured(@Nullable Endpoint from, boolean open, int acknowledgers) {
         source = from;
         input = from != null;
@@ -1036,7 +1045,7 @@ final class SimServer extends SimProcess {
         return text.toString();
     }
 
-    /** What it answers now, if it runs. */
+    /** The observation that the server gives now, if it runs. */
     Observation look() {
         Observation seen = new Observation(
                 ServerState.RUNNING,
@@ -1077,7 +1086,7 @@ final class SimServer extends SimProcess {
         return seen;
     }
 
-    /** What the agent makes of it where it doesn't run. */
+    /** The agent's observation of the server when the server doesn't run. */
     Observation lookFromOutside() {
         ServerState state = !up() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
         Observation last = lastRunning;

@@ -9,12 +9,12 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class Simulate {
     private static final int TOLD_IN_FULL = 5;
 
-    /** A long run says how far it is after each so many seeds. */
+    /** The number of seeds between two progress reports of a long run. */
     private static final int PROGRESS = 5_000;
 
     private Simulate() {}
 
-    /** Exit code 1 where a seed failed, 2 where the arguments are wrong. */
+    /** Exits with 1 if a seed failed, and with 2 if the arguments are wrong. */
     public static void main(String[] arguments) throws InterruptedException {
         long from = 1;
         long seeds = 2_000;

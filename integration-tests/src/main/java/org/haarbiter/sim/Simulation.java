@@ -24,13 +24,13 @@ public final class Simulation {
     private static final long PATIENCE = 8 * SECOND;
 
     /**
-     * How a run ended.
+     * The result of a run.
      *
      * @param seed the seed
-     * @param invariant which invariant broke; null where none did
-     * @param sentence what happened
+     * @param invariant the invariant that broke; null if none did
+     * @param sentence a description of what happened
      * @param recent the last events before the end
-     * @param counts what happened how often
+     * @param counts how often each kind of event happened
      */
     public record Result(
             long seed,
@@ -175,7 +175,10 @@ public final class Simulation {
         }
     }
 
-    /** What holds more than an open primary waits for a person, who has it rebuilt, or provisions it by hand. */
+    /**
+     * Rebuilds servers that hold more than an open primary. Such a server waits for an operator, who has it rebuilt or provisions it by
+     * hand.
+     */
     private static void rebuild(World world, SimGroup group, Group committed) {
         SimServer primary = group.server(committed.primary());
         for (SimServer server : group.servers) {
@@ -214,7 +217,7 @@ public final class Simulation {
         }
     }
 
-    /** Of restarted Redis servers all follow nobody: who takes writes is the primary. */
+    /** Guesses the group's primary. Restarted Redis servers all follow no source, so there the server that takes writes is the primary. */
     private static SimServer likelyPrimary(World world, SimGroup group) {
         SimServer any = group.servers.get(world.chance.below(group.servers.size()));
         return group.kind.copiedByFollowing()
@@ -225,13 +228,13 @@ public final class Simulation {
                 : any;
     }
 
-    /** A promotion that can't be done is given up only after its limit. */
+    /** The time that an operator waits after ordering a promotion. An impossible promotion is given up only after its limit. */
     private static final long ORDER_TAKES = 4 * SECOND;
 
     private static final Pattern ADVICE = Pattern.compile("hactl promote \\S+ (\\S+) --accept-data-loss");
     private static final Pattern HELD = Pattern.compile("(CHOOSE_SEALED|CANDIDATE_LOST) holds");
 
-    /** A person watches: ends pauses, says which is the primary, and accepts a loss where nothing else helps. */
+    /** Acts as a watching operator: ends pauses, names the primary, and accepts a loss if nothing else helps. */
     private static void operate(World world, long healed) {
         world.timeline.after(SECOND / 2, () -> {
             for (SimGroup group : world.groups) {

@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.PriorityQueue;
 
-/** Virtual time: what happens when, in an order that depends on nothing but what was put in. */
+/** Virtual time: a schedule of events, whose order depends only on what was put in. */
 final class Timeline {
     private record Event(long at, long order, Runnable what) implements Comparable<Event> {
         @Override
@@ -25,7 +25,11 @@ final class Timeline {
     private long order;
     private long count;
 
-    /** @param everything keep the whole transcript, not only its end */
+    /**
+     * Creates a timeline.
+     *
+     * @param everything true to keep the whole transcript, not only its end
+     */
     Timeline(boolean everything) {
         this.everything = everything;
     }

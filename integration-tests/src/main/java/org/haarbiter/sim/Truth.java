@@ -34,7 +34,7 @@ final class Truth {
         }
     }
 
-    /** What was seen of a position is older than when it was heard, by a look and a slow link. */
+    /** The slack on the lag bound. A position is older than the moment at which it was heard, by one probe and a slow link. */
     private static final long BOUND_SLACK_MILLIS = 1_200;
 
     private static final long TURN_NANOS = 4_000_000_000L;
@@ -48,10 +48,10 @@ final class Truth {
         final List<Long> acknowledged = new ArrayList<>();
         final ArrayList<Acknowledged> recent = new ArrayList<>();
 
-        /** Acknowledged while somebody kept commits from waiting, by server. */
+        /** The transactions that were acknowledged while somebody kept commits from waiting, by server. */
         final TreeMap<String, List<Long>> meddled = new TreeMap<>();
 
-        /** The newest primary was chosen by the proof that nobody acknowledges to the one before. */
+        /** True if the newest primary was chosen by the proof that no replica acknowledges to the previous primary. */
         boolean choseLossless;
 
         @Nullable
@@ -63,16 +63,16 @@ final class Truth {
         SimServer newestOpened;
 
         long openedEpoch;
-        /** Who followed when the newest primary was chosen. */
+        /** The members that followed when the newest primary was chosen. */
         List<String> followers = List.of();
 
-        /** By server, what somebody kept from waiting while the log said that it needn't wait. */
+        /** The commits that somebody kept from waiting while the log said that they needn't wait, by server. */
         final TreeMap<String, List<Long>> hurried = new TreeMap<>();
 
         boolean lossAccepted;
         long lossEpoch;
 
-        /** A person accepts a loss from this epoch on, and from the first where that was said before. */
+        /** Records that an operator accepts a loss from this epoch on. If a loss was accepted before, the earlier epoch counts. */
         void accepts(long epoch) {
             lossEpoch = lossAccepted ? Math.min(lossEpoch, epoch) : epoch;
             lossAccepted = true;
@@ -81,7 +81,7 @@ final class Truth {
         boolean diverged;
         long acknowledgedAt = Long.MIN_VALUE;
 
-        /** Since when a switch is under way; {@link Long#MAX_VALUE} while none is. */
+        /** The time at which the current switch began; {@link Long#MAX_VALUE} while no switch is under way. */
         long switchingSince = Long.MAX_VALUE;
 
         @Nullable
@@ -182,7 +182,7 @@ final class Truth {
         }
     }
 
-    /** So many groups at once, and no more, fail over by themselves. One that takes very long counts no more. */
+    /** Checks that no more groups than the limit fail over by themselves at once. A switch that takes very long no longer counts. */
     private void inTurn(SwitchEntries.SwitchStarted started) {
         boolean limited = started.trigger() == Trigger.PRIMARY_DEAD
                 || started.trigger() == Trigger.PRIMARY_HUNG
@@ -200,7 +200,10 @@ final class Truth {
         }
     }
 
-    /** A leader is about to act on a primary's silence. Where many are silent, another site's master hasn't heard it either. */
+    /**
+     * Checks a leader that is about to act on a primary's silence. If many primaries are silent, a master of another site must have
+     * missed this primary too.
+     */
     void believesSilence(SimMaster leader, String group) {
         long now = leader.clock();
         List<Long> silences = new ArrayList<>();
@@ -238,7 +241,7 @@ final class Truth {
                         + " others, and every master of another site hears it");
     }
 
-    /** The server's commits are made to wait again, so the log must know by now which of them didn't. */
+    /** Records that the server's commits are made to wait again. By now the log must know which commits didn't wait. */
     void putBack(SimServer server) {
         Known about = known(server.group.name);
         Group committed = newest().group(server.group.name);
@@ -250,14 +253,17 @@ final class Truth {
         about.hurried.remove(server.name);
     }
 
-    /** Whatever was kept from waiting: it is as safe as the hand left it. */
+    /** Forgets the server's commits that were kept from waiting. They are only as safe as the meddling left them. */
     void gaveUp(SimServer server) {
         Known about = known(server.group.name);
         about.meddled.remove(server.name);
         about.hurried.remove(server.name);
     }
 
-    /** What a bounded group's new primary lacks was acknowledged not long before the last acknowledgement that it lacks. */
+    /**
+     * Checks a bounded group's loss. Every write that the new primary lacks must have been acknowledged not long before the last lost
+     * write.
+     */
     private void lostWithinBound(Known about, SimGroup group, SimServer server, long epoch) {
         long limit = group.policy().maxLagMillis();
         boolean accepted = about.lossAccepted && epoch >= about.lossEpoch;
@@ -281,7 +287,7 @@ final class Truth {
         about.lossAccepted &= !accepted;
     }
 
-    /** Who came back with less than it had isn't opened before those who followed it and have more. */
+    /** Checks that a server that came back with less data isn't opened in preference to its replicas that have more. */
     private void keptItsHistory(Known about, SimServer server, long epoch) {
         if (!server.shortened || (about.lossAccepted && epoch >= about.lossEpoch)) {
             return;
@@ -298,7 +304,7 @@ final class Truth {
         }
     }
 
-    /** A server has opened writes. */
+    /** Records and checks that a server has opened writes. */
     void opened(SimServer server, long epoch) {
         SimGroup group = server.group;
         world.timeline.note("server " + server.name + " opens under epoch " + epoch);
@@ -347,7 +353,7 @@ final class Truth {
         }
     }
 
-    /** A client has seen its write acknowledged. */
+    /** Records and checks that a client has seen its write acknowledged. */
     void acknowledged(SimServer server, long transaction) {
         world.writes++;
         SimGroup group = server.group;
@@ -413,7 +419,10 @@ final class Truth {
         }
     }
 
-    /** Load balancers are told that this server takes writes: of no other one of the group, but for one to which nobody acknowledges. */
+    /**
+     * Checks the moment at which load balancers are told that this server takes writes. They must be told that of no other server of the
+     * group, except a server to which no replica acknowledges.
+     */
     void toldWritable(SimServer server) {
         Known about = known(server.group.name);
         long epoch = server.group.agent(server.name).toldWritableEpoch();
@@ -434,8 +443,8 @@ final class Truth {
     }
 
     /**
-     * A server that runs and holds every acknowledged write of its lossless group, where that can be known; null where there is none. A MariaDB
-     * server that was restarted may have dropped what it had acknowledged: then the others must be there and know better.
+     * A server that runs and holds every acknowledged write of its lossless group, if that can be known; null if there is none. A
+     * restarted MariaDB server may have dropped writes that it had acknowledged. Then the other servers must be there and know better.
      */
     @Nullable
     String holdsEverything(SimGroup group) {
@@ -457,7 +466,7 @@ final class Truth {
         return null;
     }
 
-    /** What the log's primary has written while it was a replica looks like writes of clients. */
+    /** True if the log's primary is ahead of the server only by transactions that it wrote as a replica. These look like clients' writes. */
     private boolean wroteForAllAnybodyKnows(SimGroup group, SimServer server) {
         Group known = newest().group(group.name);
         SimServer primary = known == null ? server : group.server(known.primary());
@@ -477,7 +486,7 @@ final class Truth {
                         .allMatch(seen -> seen != null && seen.historyComplete());
     }
 
-    /** A replica has begun to receive from a source. */
+    /** Checks a replica that has begun to receive from a source. */
     void follows(SimServer replica, SimServer source) {
         Known about = known(replica.group.name);
         if (about.openedEpoch == 0 || about.newestOpened != source || about.diverged) {
@@ -499,7 +508,10 @@ final class Truth {
         }
     }
 
-    /** Why a group isn't well; null where it is: steady, its primary acknowledges, DNS shows it, clients are sent to whoever follows. */
+    /**
+     * The reason why a group isn't well; null if it is well. A well group is steady, its primary acknowledges writes, DNS shows that
+     * primary, and clients are sent to the replicas that follow.
+     */
     @Nullable
     String notWell(SimGroup simGroup, long since) {
         Group group = newest().group(simGroup.name);

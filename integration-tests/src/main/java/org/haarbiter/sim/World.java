@@ -29,13 +29,14 @@ import org.jspecify.annotations.Nullable;
 final class World {
 
     /**
-     * What a world is made of.
+     * The shape of a world.
      *
-     * @param open the group's first member is open, and waits for this many acknowledgements, before it is adopted; -1 where
+     * @param open the number of acknowledgements that the group's first member waits for, if that member is open before adoption; -1 if
      *     it comes up fenced
-     * @param guarded a service manager fences servers whose agents end or stand still
+     * @param guarded true if a service manager fences servers whose agents end or stand still
      * @param whenArbiterLost the masters' policy
-     * @param groups how many; where there are several, few may switch at once, and one that failed over waits before the next
+     * @param groups the number of groups. If there are several, only a few may switch at once, and a group that failed over waits before
+     *     its next failover
      */
     record Shape(
             int masters,
@@ -167,7 +168,7 @@ final class World {
         });
     }
 
-    /** An agent asks another of its group, whose answer comes back the same way. */
+    /** Sends an agent's request to another agent of its group. The answer comes back the same way. */
     void request(SimAgent from, SimAgent to, PeerRequest request) {
         String asking = from.server.name;
         String asked = to.server.name;
@@ -180,7 +181,7 @@ final class World {
                 }));
     }
 
-    /** The server's own supervisor starts it again after a while. */
+    /** Starts the server again after a while, as its own supervisor does. */
     void supervise(SimServer server) {
         long delay = calm || recovery.percent(70) ? recovery.millis(100, 2_000) : recovery.millis(2_000, 8_000);
         timeline.after(delay, () -> bootIfDown(server));
@@ -216,7 +217,7 @@ final class World {
         return outcome;
     }
 
-    /** What stands in the way, as the leader's rules say it. */
+    /** The obstacles for a group, as the leader's rules explain them. */
     String why(SimGroup group) {
         SimMaster leader = leader();
         if (leader == null) {
@@ -235,7 +236,7 @@ final class World {
         return text.toString();
     }
 
-    /** What rule MEMBER_JOINS says, as {@code hactl why} shows it. */
+    /** The explanation of rule MEMBER_JOINS, as {@code hactl why} shows it. */
     String whyNotJoined(SimGroup group) {
         SimMaster leader = leader();
         return leader == null

@@ -34,12 +34,15 @@ public final class ArbiterApi {
     private static final int TIMEOUT_MILLIS = 2_000;
     private static final long PAUSE_NANOS = 50_000_000;
 
-    /** On a busy machine masters elect a leader now and then, and whoever looks once must wait for that. */
+    /**
+     * How long a request waits for a leader. On a busy machine masters elect a leader now and then, and a single request must wait for
+     * that.
+     */
     private static final Duration LEADER_LIMIT = Duration.ofSeconds(30);
 
-    /** Transactions that a replica of a group at work may lack at any moment. */
+    /** The number of transactions that a replica of a working group may lack at any moment. */
     private static final long AT_HEELS = 100;
-    /** The same in bytes, where positions count these. */
+    /** The lag in bytes that a replica of a working group may have, if positions count bytes. */
     private static final long AT_HEELS_BYTES = 100 * 1024;
 
     private final List<Endpoint> masters;
@@ -52,17 +55,17 @@ public final class ArbiterApi {
         this.host = host;
     }
 
-    /** As {@code HA_MASTERS} wants them. */
+    /** The masters' addresses, in the format of {@code HA_MASTERS}. */
     public String addresses() {
         return masters.stream().map(Endpoint::toString).collect(Collectors.joining(","));
     }
 
-    /** Where each master can be looked at. */
+    /** The URL of each master's status. */
     public List<String> consoles() {
         return masters.stream().map(m -> "http://" + m + "/v1/status").toList();
     }
 
-    /** The group as the leader sees it; null where it doesn't know the group, or nobody leads for long. */
+    /** The group as the leader sees it; null if the leader doesn't know the group, or there is no leader for a long time. */
     public @Nullable GroupView group(String name) {
         return askLeader(groupPath(name), GroupView.class);
     }
@@ -104,8 +107,8 @@ public final class ArbiterApi {
     }
 
     /**
-     * Until all groups have been ok for two seconds, and for half a minute at most. A new group looks whole for a moment before its replicas
-     * are set up anew.
+     * Waits until all groups have been ok for two seconds, but for half a minute at most. A new group looks whole for a moment before
+     * its replicas are set up anew.
      */
     public void awaitCalm() {
         long began = System.nanoTime();
@@ -120,7 +123,7 @@ public final class ArbiterApi {
         }
     }
 
-    /** True once the group is whole, false as soon as a member stays away from it for what only that one has. */
+    /** Waits for the group. Returns true once it is whole, and false as soon as a member is kept away for data that only it has. */
     public boolean awaitWholeUnlessKeptAway(String group, int members, Duration limit) {
         GroupView reached = await(
                 group,
@@ -131,8 +134,8 @@ public final class ArbiterApi {
     }
 
     /**
-     * Whether it can't come back before it is rebuilt: it holds transactions that nobody acknowledged, which the primary lacks. A MariaDB
-     * server that was killed may hold one without its number, and then fails to apply what the primary made of that row.
+     * True if the member can't come back before it is rebuilt: it holds unacknowledged transactions that the primary lacks. A killed
+     * MariaDB server may hold such a transaction without its number. It then fails to apply the primary's change to that row.
      */
     static boolean keptAway(MemberView member) {
         return member.role().equals("away")
@@ -154,7 +157,10 @@ public final class ArbiterApi {
                 && group.names().state().equals("served");
     }
 
-    /** An empty server that has begun to receive is a healthy replica, with all of the group's history to go. */
+    /**
+     * True if a member has caught up. Health doesn't tell: an empty server that has begun to receive is a healthy replica, with the
+     * group's whole history to go.
+     */
     private static boolean caughtUp(GroupView group, MemberView member) {
         return member.transactionsBehind() >= 0
                 && member.transactionsBehind() + member.transactionsToApply()
@@ -166,18 +172,18 @@ public final class ArbiterApi {
                 .anyMatch(m -> m.name().equals(group.primary()) && m.openEpoch() == group.epoch() && m.writable());
     }
 
-    /** Everything else that was decided, newest first; empty where nobody leads for long. */
+    /** All decisions other than switches, newest first; empty if there is no leader for a long time. */
     public List<EventView> events() {
         LogView log = askLeader("/v1/log", LogView.class);
         return log == null ? List.of() : log.events();
     }
 
-    /** The fleet as the leader sees it; null while there is none. */
+    /** The fleet as the leader sees it; null while there is no leader. */
     public @Nullable StatusView status() {
         return ask("/v1/status", StatusView.class);
     }
 
-    /** What one master, leader or not, knows itself; null while it doesn't answer. */
+    /** The status as one master knows it, leader or not; null while that master doesn't answer. */
     public @Nullable StatusView ownStatus(Endpoint admin) {
         try {
             return host.call(() -> get(admin, "/v1/status?local=true", StatusView.class));
@@ -197,7 +203,7 @@ public final class ArbiterApi {
         return switches.isEmpty() ? new TreeMap<>() : switches.get(0).phasesMillis();
     }
 
-    /** Waits until the group is as asked. */
+    /** Waits until the group meets the condition. */
     public GroupView await(String group, String what, Duration limit, Predicate<GroupView> condition) {
         long end = System.nanoTime() + limit.toNanos();
         GroupView last = null;
@@ -258,7 +264,7 @@ public final class ArbiterApi {
         return first(master -> get(master, path, type));
     }
 
-    /** Asks until there is a leader that answers; null where it doesn't know what it is asked for. */
+    /** Asks until a leader answers. Returns null if the leader doesn't know the requested thing. */
     private <T> @Nullable T askLeader(String path, Class<T> type) {
         long end = System.nanoTime() + LEADER_LIMIT.toNanos();
         while (true) {
@@ -273,7 +279,11 @@ public final class ArbiterApi {
         }
     }
 
-    /** @param content null where there is no such thing */
+    /**
+     * A master's answer.
+     *
+     * @param content null if the requested thing doesn't exist
+     */
     private record Answer<T>(@Nullable T content) {}
 
     private interface Question<T> {
@@ -307,7 +317,7 @@ public final class ArbiterApi {
         return answer == null ? null : answer.content();
     }
 
-    /** Null where the master can't say. */
+    /** Asks one master. Returns null if that master can't answer the question. */
     private <T> @Nullable Answer<T> answer(Endpoint master, String path, Class<T> type) throws IOException {
         HttpURLConnection connection = open(master, path);
         try {

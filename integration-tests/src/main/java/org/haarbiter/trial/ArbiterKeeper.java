@@ -7,7 +7,7 @@ import java.util.TreeMap;
 import org.haarbiter.lab.DatabaseServer;
 import org.haarbiter.lab.WriteLoad;
 
-/** The arena's own masters and agents. */
+/** The keeper that consists of the arena's own masters and agents. */
 record ArbiterKeeper(Arena arena) implements Keeper {
 
     @Override

@@ -56,12 +56,12 @@ public final class Arena implements AutoCloseable {
     /** The zone of the group's names. */
     public static final String ZONE = "ha.test";
 
-    /** Where clients can be. */
+    /** The sites in which clients can run. */
     static final List<String> CLIENT_SITES = List.of("north", "south");
 
     private static final List<String> MASTER_SITES = List.of("north", "south", "west");
 
-    /** Nobody ever cuts it off: from here the arena asks the masters. */
+    /** The host from which the arena asks the masters. It is never cut off. */
     private static final String CONTROL = "control";
 
     private static final String DNS = "dns";
@@ -74,7 +74,7 @@ public final class Arena implements AutoCloseable {
 
     private static final int ELECTABLE_CLUSTERS = 2;
 
-    /** Servers of each group that {@link #addNeighbour} adds. */
+    /** The number of servers in each group that {@link #addNeighbour} adds. */
     static final int NEIGHBOURS_MEMBERS = 3;
 
     private final ArenaPlan plan;
@@ -85,11 +85,11 @@ public final class Arena implements AutoCloseable {
     private final ArbiterApi api;
     private @Nullable BindServer dns;
     private @Nullable ReplicatedGroup<? extends DatabaseServer> databases;
-    /** What feeds clusters of Elasticsearch. */
+    /** The stream that feeds Elasticsearch clusters. */
     private final MessageStream stream = new MessageStream();
 
     private List<ElasticsearchCluster> clusters = List.of();
-    /** The same, where they are SQL servers. */
+    /** The database servers, if they are SQL servers. */
     private @Nullable ReplicatedGroup<SqlServer> group;
 
     private Arena(ArenaPlan plan, @Nullable NetworkLab network) {
@@ -212,7 +212,7 @@ public final class Arena implements AutoCloseable {
         return started;
     }
 
-    /** Each node has an address of its own, and a host where there are any. */
+    /** Creates a member's cluster. Each node has an address of its own, and a host of its own if the arena has hosts. */
     private ElasticsearchCluster cluster(ServerPlan server) {
         List<ServerPlan> nodes = new ArrayList<>();
         for (String name : serverHosts(plan, server.serverId())) {
@@ -230,8 +230,9 @@ public final class Arena implements AutoCloseable {
     }
 
     /**
-     * By hand, as it was before the arbiter: the first is open, and a consumer of the stream brings each what it lacks. The consumers are
-     * where the DNS server is: in the layout of sites they don't reach a cluster whose site is cut off.
+     * Sets the clusters up by hand, as they were before the arbiter. The first cluster is open, and a consumer of the stream brings each
+     * cluster what it lacks. The consumers run on the DNS server's host. In the layout of sites they don't reach a cluster whose site is
+     * cut off.
      */
     private ReplicatedGroup<ElasticsearchCluster> fed(ReplicatedGroup<ElasticsearchCluster> started)
             throws IOException {
@@ -300,7 +301,10 @@ public final class Arena implements AutoCloseable {
                 """.formatted(dnsAddress, dnsAddress, keyFile.toAbsolutePath());
     }
 
-    /** The trial itself asks from this machine, as the masters do: it is near to the south, and the secondary gets the usual answers. */
+    /**
+     * The settings of a master's own DNS server. The trial asks from this machine, as the masters do, and this machine is near to the
+     * south. The secondary gets the usual answers.
+     */
     private String ownDnsLines(int master, Endpoint secondary, ZoneKey key, Path keyFile) throws IOException {
         Path regions = Files.writeString(
                 keyFile.resolveSibling("regions"), "127.0.0.0/8 near # this machine\n10.0.0.0/8 far\n");
@@ -330,7 +334,7 @@ public final class Arena implements AutoCloseable {
                         key.name());
     }
 
-    /** Where the masters' own DNS servers answer, the first master's first. */
+    /** The addresses of the masters' own DNS servers, the first master's first. */
     public List<Endpoint> mastersDns() {
         return IntStream.rangeClosed(1, plan.masters())
                 .mapToObj(i -> new Endpoint(masterAddress(i), DNS_PORT + 10 + i))
@@ -343,10 +347,10 @@ public final class Arena implements AutoCloseable {
     }
 
     /**
-     * One more group at this arena's masters, of three servers with an agent beside each: a neighbour on the same machine. The names of
-     * its servers begin with the group's.
+     * Adds a group to this arena's masters, as a neighbour on the same machine: three servers with an agent beside each. The names of
+     * the servers begin with the group's name.
      *
-     * @param number 1 to 99: gives it its addresses
+     * @param number 1 to 99; determines the group's addresses
      */
     ReplicatedGroup<? extends DatabaseServer> addNeighbour(String name, int number, ArenaPlan.Engine engine)
             throws IOException {
@@ -360,9 +364,9 @@ public final class Arena implements AutoCloseable {
     }
 
     /**
-     * Clusters of one node each, whose primary shards run, without agents and without a stream.
+     * Starts clusters of one node each, whose primary shards run, without agents and without a stream.
      *
-     * @param number 1 to 99: gives them their addresses
+     * @param number 1 to 99; determines the clusters' addresses
      */
     List<ElasticsearchCluster> startClusters(String name, int number, int count) throws IOException {
         List<ServerPlan> servers = new ArrayList<>();
@@ -387,7 +391,7 @@ public final class Arena implements AutoCloseable {
         return started.servers();
     }
 
-    /** Starts the agents of such clusters, as a group of the arbiter. */
+    /** Starts the agents of one-node clusters, as a group of the arbiter. */
     void keepClusters(String group, String alias, List<ElasticsearchCluster> clusters) throws IOException {
         for (int i = 1; i <= clusters.size(); i++) {
             ElasticsearchCluster cluster = clusters.get(i - 1);
@@ -397,7 +401,7 @@ public final class Arena implements AutoCloseable {
         }
     }
 
-    /** The same without agents, open and replicating by hand: for another keeper. */
+    /** Starts a neighbour group without agents, open and replicating by hand: for another keeper. */
     ReplicatedGroup<? extends DatabaseServer> startNeighbour(String name, int number, ArenaPlan.Engine engine)
             throws IOException {
         List<ServerPlan> servers = new ArrayList<>();
@@ -417,7 +421,7 @@ public final class Arena implements AutoCloseable {
         return started;
     }
 
-    /** A server on the host of that name, or on this machine with an address of its own. */
+    /** The plan of a neighbour's server: on the host of that name, or on this machine with an address of its own. */
     private ServerPlan neighbour(String server, String host, int number, int member) {
         String address = network == null
                 ? "127.0." + (100 + number) + "." + member
@@ -474,13 +478,13 @@ public final class Arena implements AutoCloseable {
                 process("agent-" + server.name(), "ha-agent", file, host(server.name()), directory.resolve("log")));
     }
 
-    /** Where the agent beside a database server answers load balancers; clusters have no such address. */
+    /** The address at which a database server's agent answers load balancers. Clusters have no such address. */
     public Endpoint health(DatabaseServer server) {
         return new Endpoint(
                 server.address().host(), HEALTH_PORT + databases().servers().indexOf(server) + 1);
     }
 
-    /** Where Prometheus reads the agent beside a database server; not of clusters. */
+    /** The address at which Prometheus reads a database server's agent. Clusters have no such address. */
     public Endpoint metrics(DatabaseServer server) {
         return new Endpoint(
                 server.address().host(), METRICS_PORT + databases().servers().indexOf(server) + 1);
@@ -562,7 +566,7 @@ public final class Arena implements AutoCloseable {
         masters.put(name, upgraded(name, program, "ha-master", masterHost(masterNumber(name)), directory));
     }
 
-    /** The same with the agent beside a database server. */
+    /** Stops a database server's agent cleanly and starts it again by another program, as an upgrade does; returns at once. */
     void upgradeAgent(String server, Path program) throws IOException {
         end(agent(server));
         String name = "agent-" + server;
@@ -584,7 +588,7 @@ public final class Arena implements AutoCloseable {
         return process;
     }
 
-    /** Ends a master and starts it again with this in its environment, each as {@code NAME=VALUE}; waits until it follows. */
+    /** Restarts a master with the given environment variables, each as {@code NAME=VALUE}, and waits until the master follows. */
     void restartMaster(String name, List<String> environment) throws IOException {
         end(master(name));
         Path directory = plan.work().resolve(name);
@@ -609,7 +613,7 @@ public final class Arena implements AutoCloseable {
         }
     }
 
-    /** Ends the agent of a server and starts it again with this in its environment, each as {@code NAME=VALUE}. */
+    /** Restarts a server's agent with the given environment variables, each as {@code NAME=VALUE}. */
     void restartAgent(String server, List<String> environment) throws IOException {
         end(agent(server));
         Path directory = plan.work().resolve("agent-" + server);
@@ -631,8 +635,8 @@ public final class Arena implements AutoCloseable {
     }
 
     /**
-     * A new directory for an arena's files: in memory where the machine has room for it there, since several durable servers
-     * on one disk make each other wait for it, which hosts of their own don't.
+     * Creates a directory for an arena's files, in memory if the machine has room there. Several durable servers on one disk make each
+     * other wait, which servers on hosts of their own don't.
      */
     static Path newWorkDirectory(String prefix) throws IOException {
         Path memory = Path.of("/dev/shm");
@@ -647,7 +651,7 @@ public final class Arena implements AutoCloseable {
         return work;
     }
 
-    /** Copies what an arena's processes have said, and their settings without secrets, to a directory that stays. */
+    /** Copies the logs of an arena's processes, and their settings without secrets, to a directory that stays. */
     static Path keepLogs(Path work, Path directory) throws IOException {
         Files.createDirectories(directory);
         try (Stream<Path> files = Files.walk(work, 2)) {
@@ -672,7 +676,7 @@ public final class Arena implements AutoCloseable {
                 && !name.contains("replication");
     }
 
-    /** The servers are being killed at the same time, and may still write. */
+    /** Deletes a work directory, with retries: the servers are being killed at the same time, and may still write. */
     private static void deleteAtLast(Path work) {
         long end = System.nanoTime() + DELETE_LIMIT_NANOS;
         while (Files.exists(work)) {
@@ -799,7 +803,7 @@ public final class Arena implements AutoCloseable {
         return new Endpoint(address, DATABASE_PORT);
     }
 
-    /** What the masters say. */
+    /** The client of the masters' admin API. */
     public ArbiterApi api() {
         return api;
     }
@@ -813,7 +817,7 @@ public final class Arena implements AutoCloseable {
         return started;
     }
 
-    /** The database servers, for what needs SQL; throws where they don't speak it. */
+    /** The database servers, for callers that need SQL. Throws if the servers don't speak SQL. */
     public ReplicatedGroup<SqlServer> group() {
         if (!plan.engine().isSql()) {
             throw new IllegalStateException(
@@ -850,7 +854,7 @@ public final class Arena implements AutoCloseable {
         return new Endpoint(masterAddress(masterNumber(master)), 17_300 + masterNumber(master));
     }
 
-    /** Waits until what a master has written to its audit file holds all of these: a follower does so a moment after the leader. */
+    /** Waits until a master's audit file holds all the given texts. A follower writes them a moment after the leader. */
     void awaitAudited(String master, Duration limit, String... texts) throws IOException {
         Path file = plan.work().resolve(master).resolve("switches.jsonl");
         long end = System.nanoTime() + limit.toNanos();
@@ -885,7 +889,7 @@ public final class Arena implements AutoCloseable {
         throw new IllegalStateException("no master leads within " + limit.toSeconds() + " s");
     }
 
-    /** Waits until all masters are up, and lets this one lead. */
+    /** Waits until all masters are up, and makes the given master the leader. */
     void leadFrom(String master, Duration limit) throws IOException {
         long end = System.nanoTime() + limit.toNanos();
         String sentence = "";
@@ -899,7 +903,7 @@ public final class Arena implements AutoCloseable {
         }
     }
 
-    /** Where agents reach the masters. */
+    /** The addresses at which agents reach the masters. */
     List<Endpoint> agentsAddresses() {
         List<Endpoint> addresses = new ArrayList<>();
         for (int i = 1; i <= plan.masters(); i++) {
@@ -908,7 +912,7 @@ public final class Arena implements AutoCloseable {
         return addresses;
     }
 
-    /** Makes the settings of one more master, one that joins a running quorum; it isn't started. */
+    /** Creates the settings of one more master, which joins a running quorum. The master isn't started. */
     public ServerProcess joiningMaster() throws IOException {
         int number = plan.masters() + 1;
         String name = "m" + number;
@@ -952,7 +956,7 @@ public final class Arena implements AutoCloseable {
         }
     }
 
-    /** Where the masters answer clients of Redis Sentinel. */
+    /** The addresses at which the masters answer clients of Redis Sentinel. */
     public List<Endpoint> sentinels() {
         return masters.keySet().stream()
                 .map(name -> sentinel(masterNumber(name)))
@@ -972,7 +976,7 @@ public final class Arena implements AutoCloseable {
         return process;
     }
 
-    /** The server of that name, for what needs SQL; throws where it doesn't speak it. */
+    /** The server of that name, for callers that need SQL. Throws if the server doesn't speak SQL. */
     public SqlServer server(String name) {
         return named(group().servers(), name);
     }
@@ -994,16 +998,16 @@ public final class Arena implements AutoCloseable {
         return database(api.awaitSteady(GROUP, limit));
     }
 
-    /** The same for what needs SQL; throws where it doesn't speak it. */
+    /** Waits until the group is steady and returns its primary, for callers that need SQL. Throws if the primary doesn't speak SQL. */
     public SqlServer awaitSteady(Duration limit) {
         return server(api.awaitSteady(GROUP, limit));
     }
 
     /**
-     * Waits until every member is there and healthy, and does what their operators would: a server that has ended is started again, and one
-     * that can't come back with what it holds is rebuilt. Either may be so after a kill under load.
+     * Waits until every member is there and healthy, and acts as an operator would. A server that has ended is started again, and a
+     * server that can't come back with its data is rebuilt. Either may happen after a kill under load.
      *
-     * @param limit for each of them
+     * @param limit the limit for each wait
      */
     GroupView makeWhole(Duration limit) throws IOException {
         while (true) {
@@ -1054,7 +1058,7 @@ public final class Arena implements AutoCloseable {
         switchOver(GROUP, to, reason);
     }
 
-    /** The same of another group that has its agents with this arena's masters. */
+    /** Asks for a planned switch of any group whose agents use this arena's masters; returns at once. */
     void switchOver(String group, String to, String reason) throws IOException {
         CommandResult result = api.command(new Act.Switchover(group, to, 0, 0, "bench", reason));
         if (!result.accepted()) {
@@ -1072,17 +1076,17 @@ public final class Arena implements AutoCloseable {
         return GROUP + "-ro." + ZONE + ".";
     }
 
-    /** Where a client that knows only the name looks. */
+    /** The target for a client that knows only the write name. */
     public WriteLoad.DnsName byName() {
         return new WriteLoad.DnsName(dns().address(), writeName(), DATABASE_PORT);
     }
 
-    /** Where a client that knows every member looks. */
+    /** The target for a client that knows every member. */
     public WriteLoad.Target byMembers() {
         return new WriteLoad.AnyMember(addresses());
     }
 
-    /** How a client writes, whose every acknowledgement comes from the primary. */
+    /** The engine's plain client, which gets every acknowledgement from the primary. */
     DataClient writes() {
         return switch (plan.engine()) {
             case MYSQL, MARIADB -> DataClient.jdbc();
@@ -1091,7 +1095,7 @@ public final class Arena implements AutoCloseable {
         };
     }
 
-    /** The addresses of all database servers; of clusters those of their nodes. */
+    /** The addresses of all database servers; for clusters, the addresses of their nodes. */
     public List<Endpoint> addresses() {
         if (!clusters.isEmpty()) {
             return clusters.stream()
@@ -1104,12 +1108,12 @@ public final class Arena implements AutoCloseable {
                 .toList();
     }
 
-    /** Where clients run. */
+    /** The host on which clients run. */
     public Host clients() {
         return controlHost();
     }
 
-    /** Where the clients of a site run. Only in the layout of sites. */
+    /** The host on which a site's clients run. Only in the layout of sites. */
     NetworkLab.Node clients(String site) {
         return node(clientHost(site));
     }
@@ -1121,7 +1125,10 @@ public final class Arena implements AutoCloseable {
                 .toList();
     }
 
-    /** Cuts a database server's host off from everything, or joins it again; of a cluster all of them. Only with separate hosts. */
+    /**
+     * Cuts a database server's host off from everything, or joins it again. For a cluster this applies to all its hosts. Only with
+     * separate hosts.
+     */
     public void cut(String server, boolean isCut) throws IOException {
         List<NetworkLab.Node> hosts = hostsOf(database(server));
         if (isCut && hosts.size() > 1) {
@@ -1139,12 +1146,12 @@ public final class Arena implements AutoCloseable {
         }
     }
 
-    /** The plan it was made by. */
+    /** The plan from which the arena was made. */
     public ArenaPlan plan() {
         return plan;
     }
 
-    /** Ends every process and takes the hosts away; the files stay. Fails where one of them has said a password. */
+    /** Ends every process and removes the hosts; the files stay. Fails if a process has logged a password. */
     @Override
     public void close() throws IOException {
         IOException failed = null;

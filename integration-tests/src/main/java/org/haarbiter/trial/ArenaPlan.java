@@ -4,19 +4,20 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What an arena is to hold.
+ * The plan of an arena.
  *
- * @param engine the servers
- * @param members servers of the group; 2 to 9
- * @param work everything goes there; it is made
- * @param layout which of them share a host
+ * @param engine the kind of servers
+ * @param members the number of servers in the group; 2 to 9
+ * @param work the directory for all files; it is created
+ * @param layout which processes share a host
  * @param masters 1, 3 or 5
  * @param profile the timing profile's name
- * @param durability as the masters' settings name it
+ * @param durability the durability, as the masters' settings name it
  * @param masterSettings further lines of the masters' settings, each with its line end; may be empty
- * @param nodes where members are clusters: how many the first has, 1 to 3; the second has one fewer, at least one
+ * @param nodes if members are clusters, the number of nodes in the first cluster, 1 to 3. The second has one fewer, at least one
  * @param neighbours further hosts, named like the servers of groups that are added later; only in the layouts that have hosts
- * @param ownDns the masters answer for the zone themselves, and the DNS server copies it from them; otherwise it takes their updates
+ * @param ownDns true if the masters answer for the zone themselves, and the DNS server copies it from them. Otherwise the DNS server
+ *     takes their updates
  */
 public record ArenaPlan(
         Engine engine,
@@ -33,12 +34,12 @@ public record ArenaPlan(
 
     private static final int USUAL_NODES = 3;
 
-    /** How long a permission to write lasts by {@link #PATIENT}, in ms. */
+    /** The length of a lease under {@link #PATIENT}, in ms. */
     static final int PATIENT_LEASE_MILLIS = 10_000;
 
     /**
-     * The timing of tests that count switches, strike a certain primary, or in which no write may fail: a busy machine holds everything
-     * up for a second now and then, and for longer where Java starts twice.
+     * The timing for tests that count switches, strike a certain primary, or allow no failed write. A busy machine holds everything up
+     * for a second now and then, and for longer where Java starts twice.
      */
     static final String PATIENT = "normal, lease-millis: " + PATIENT_LEASE_MILLIS;
 
@@ -53,17 +54,17 @@ public record ArenaPlan(
         /** Elasticsearch 8 or newer: each member is a cluster. */
         ELASTICSEARCH;
 
-        /** Whether a group of its servers can be lossless. */
+        /** True if a group of this engine can be lossless. */
         public boolean mayBeLossless() {
             return this != REDIS;
         }
 
-        /** Whether its servers are asked in SQL. */
+        /** True if this engine's servers speak SQL. */
         public boolean isSql() {
             return this == MYSQL || this == MARIADB;
         }
 
-        /** As settings and commands write it. */
+        /** The engine's name, as settings and commands write it. */
         public String word() {
             return name().toLowerCase(java.util.Locale.ROOT);
         }
@@ -73,17 +74,17 @@ public record ArenaPlan(
     public enum Layout {
         /** Everything is on this machine. */
         ONE_MACHINE,
-        /** Each database server, of a cluster each node, has a host of its own, with its agent; the rest shares one. */
+        /** Each database server, or each node of a cluster, has a host of its own, with its agent. All other processes share one host. */
         SERVERS_APART,
         /**
-         * Each database server, of a cluster each node, each master, and the DNS server have a host of their own. The hosts are in three sites: the first
-         * half of the servers and the first master in {@code north}, the others and the second in {@code south}, the third and
-         * DNS in {@code west}. North and south have a host for clients.
+         * Each database server or cluster node, each master, and the DNS server have a host of their own. The hosts are in three sites. The
+         * first half of the servers and the first master are in {@code north}. The other servers and the second master are in {@code south}.
+         * The third master and DNS are in {@code west}. North and south have a host for clients.
          */
         SITES
     }
 
-    /** Of clusters the first has three nodes, so that one of them may be lost. */
+    /** Creates a plan in which the first cluster, if members are clusters, has three nodes, so that one node may be lost. */
     public ArenaPlan(
             Engine engine,
             int members,
@@ -107,7 +108,7 @@ public record ArenaPlan(
                 List.of());
     }
 
-    /** Each database server on a host of its own, or everything on this machine. */
+    /** Creates a plan with each database server on a host of its own, or with everything on this machine. */
     public ArenaPlan(
             Engine engine,
             int members,
@@ -129,9 +130,10 @@ public record ArenaPlan(
     }
 
     /**
-     * A primary and three replicas, three masters, the fast profile; lossless, or bounded where the engine can't be. Of clusters two
-     * and the normal profile: a dozen Java processes on one machine don't always answer in the other's times; nor does a cluster
-     * whose node has just come back always stop its writes within the usual time for draining.
+     * The default plan: a primary and three replicas, three masters, the fast profile; lossless, or bounded if the engine can't be
+     * lossless. With clusters there are two members and the normal profile. A dozen Java processes on one machine don't always answer
+     * within the fast profile's times. Nor does a cluster whose node has just come back always stop its writes within the usual time for
+     * draining.
      */
     public static ArenaPlan of(Engine engine, Path work, boolean separateHosts) {
         return new ArenaPlan(
@@ -145,7 +147,7 @@ public record ArenaPlan(
                 engine == Engine.ELASTICSEARCH ? "drain-millis: 60000\n" : "");
     }
 
-    /** The same with another number of servers; 2 to 9. */
+    /** A copy of this plan with another number of servers; 2 to 9. */
     public ArenaPlan withMembers(int number) {
         if (number < 2 || number > 9) {
             throw new IllegalArgumentException("members: " + number + " (must be 2 to 9)");
@@ -154,7 +156,7 @@ public record ArenaPlan(
                 engine, number, work, layout, masters, profile, durability, masterSettings, nodes, ownDns, neighbours);
     }
 
-    /** The same with further hosts. */
+    /** A copy of this plan with further hosts. */
     public ArenaPlan withNeighbours(List<String> names) {
         return new ArenaPlan(
                 engine,
@@ -170,13 +172,13 @@ public record ArenaPlan(
                 List.copyOf(names));
     }
 
-    /** The same with another timing profile. */
+    /** A copy of this plan with another timing profile. */
     public ArenaPlan withProfile(String name) {
         return new ArenaPlan(
                 engine, members, work, layout, masters, name, durability, masterSettings, nodes, ownDns, neighbours);
     }
 
-    /** The same with another number of nodes of the first cluster; 1 to 3. */
+    /** A copy of this plan with another number of nodes in the first cluster; 1 to 3. */
     public ArenaPlan withNodes(int number) {
         if (number < 1 || number > USUAL_NODES) {
             throw new IllegalArgumentException("nodes: " + number + " (must be 1 to " + USUAL_NODES + ")");
@@ -195,7 +197,7 @@ public record ArenaPlan(
                 neighbours);
     }
 
-    /** The same with a zone that the masters answer for themselves. */
+    /** A copy of this plan in which the masters answer for the zone themselves. */
     public ArenaPlan withOwnDns() {
         return new ArenaPlan(
                 engine, members, work, layout, masters, profile, durability, masterSettings, nodes, true, neighbours);

@@ -28,8 +28,8 @@ import org.haarbiter.lab.WriteLoad;
 import org.haarbiter.words.Endpoint;
 
 /**
- * Groups that share one machine with their masters, their clients and everybody else's work, and what becomes of them. Two more groups of
- * Redis servers are kept by Redis Sentinel, and get the same. A service manager starts what has ended after a second. One thread.
+ * A trial of groups that share one machine with their masters, their clients and other work. Redis Sentinel keeps two more groups of
+ * Redis servers, which get the same treatment. A service manager starts an ended server again after a second. One thread.
  */
 final class CrowdedHost implements AutoCloseable {
     static final List<Integer> DOWN_AFTER_MILLIS = List.of(1_000, 5_000);
@@ -43,29 +43,29 @@ final class CrowdedHost implements AutoCloseable {
     private static final long LOOK_NANOS = 100_000_000;
     private static final long RESTART_NANOS = 1_000_000_000;
 
-    /** A kill that is followed by a switch later than that has nothing to do with it. */
+    /** The longest time from a kill to its switch. A later switch has nothing to do with the kill. */
     private static final long SWITCH_MILLIS = 30_000;
 
     /**
-     * What is tried.
+     * The plan of the trial.
      *
-     * @param engine of the first group, of four members, whose clients never rest
-     * @param neighbours of the others, of three
-     * @param groups how many in all
-     * @param profile of masters and agents
+     * @param engine the engine of the first group, which has four members and whose clients never rest
+     * @param neighbours the engine of the other groups, which have three members each
+     * @param groups the total number of groups
+     * @param profile the timing profile of masters and agents
      * @param rate writes a second to the first group
      */
     record Plan(ArenaPlan.Engine engine, ArenaPlan.Engine neighbours, int groups, String profile, int rate) {}
 
     /**
-     * What happened.
+     * The outcome of the trial under one keeper.
      *
      * @param kills primaries that were killed for the trial
-     * @param needless switches that followed none of them
+     * @param needless switches that followed none of these kills
      * @param killed servers that the keeper has killed
-     * @param leaderChanges of the masters
+     * @param leaderChanges changes of the masters' leader
      * @param down groups that took no write again, though everything was over
-     * @param longestMillis the longest time without an acknowledged write, of any group
+     * @param longestMillis the longest time without an acknowledged write, in any group
      */
     record Outcome(
             String keeper,
@@ -173,7 +173,7 @@ final class CrowdedHost implements AutoCloseable {
         }
     }
 
-    /** So many servers that start at once starve each other: one of them may be given up, and has to be started again. */
+    /** Waits until a group is whole. Many servers that start at once starve each other: one may be given up, and has to be started again. */
     private void awaitWhole(Kept group) throws IOException {
         long end = System.nanoTime() + START_LIMIT.toNanos();
         GroupView view = arena.api().group(group.name);
@@ -227,7 +227,7 @@ final class CrowdedHost implements AutoCloseable {
         }
     }
 
-    /** Lets time pass; nobody writes, and nothing is done to anybody. */
+    /** Lets time pass without writes and without faults. */
     void rest(Duration time) throws IOException {
         firstTerm = term();
         pass(time);
@@ -253,7 +253,7 @@ final class CrowdedHost implements AutoCloseable {
         }
     }
 
-    /** Only while it can be survived: a replica must be there. */
+    /** Kills a group's primary, but only while the group can survive that: a replica must be there. */
     private void strike(Kept group) {
         Optional<DatabaseServer> writer = group.writer();
         long there = group.servers.stream().filter(DatabaseServer::isAlive).count();
@@ -274,7 +274,7 @@ final class CrowdedHost implements AutoCloseable {
                 && view.members().stream().filter(MemberView::healthy).count() > 2;
     }
 
-    /** Busy processes, and builds: a compiler's run takes files, memory and processors, and then begins again. */
+    /** Starts busy processes and builds. A compiler's run takes files, memory and processors, and then begins again. */
     private void startWork(Duration time) throws IOException {
         String limit = "while [ $SECONDS -lt " + time.toSeconds() + " ]; do ";
         Path home = Arena.home();
@@ -306,7 +306,7 @@ final class CrowdedHost implements AutoCloseable {
         look();
     }
 
-    /** What a service manager does. */
+    /** Starts servers that have ended, as a service manager does. */
     private void manage() throws IOException {
         long now = System.nanoTime();
         for (Kept group : kept) {
@@ -320,7 +320,7 @@ final class CrowdedHost implements AutoCloseable {
         }
     }
 
-    /** Keeps what the log says while it says so, and has rebuilt who holds writes that nobody acknowledged. */
+    /** Records the switches while the log still shows them, and has members rebuilt that hold unacknowledged writes. */
     private void look() throws IOException {
         for (Kept group : kept) {
             if (!group.keeper.startsWith("arbiter")) {
@@ -345,7 +345,7 @@ final class CrowdedHost implements AutoCloseable {
                 .anyMatch(problem -> problem.startsWith("holds ") && problem.contains("hactl rebuild "));
     }
 
-    /** On a crowded host no master may answer at the first try. */
+    /** The masters' newest term. Retries, since on a crowded host the first try may get no answer from any master. */
     private long term() throws IOException {
         long end = System.nanoTime() + HEAL_LIMIT.toNanos();
         long newest = 0;
@@ -362,7 +362,7 @@ final class CrowdedHost implements AutoCloseable {
         return newest;
     }
 
-    /** Waits until every group takes writes again, and tells what happened; for each keeper. */
+    /** Waits until every group takes writes again, and returns the outcome for each keeper. */
     List<Outcome> outcomes() throws IOException {
         long began = System.nanoTime();
         long end = began + HEAL_LIMIT.toNanos();
@@ -405,7 +405,7 @@ final class CrowdedHost implements AutoCloseable {
         return load.history().acknowledgements().stream().anyMatch(one -> one.sentNanos() - nanos > 0);
     }
 
-    /** Switches from a primary that nobody had struck. */
+    /** The number of switches away from a primary that wasn't struck. */
     private int needless(Kept group) {
         List<Strike> open = new ArrayList<>(group.strikes);
         int count = 0;

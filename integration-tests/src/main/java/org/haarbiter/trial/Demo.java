@@ -21,17 +21,17 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** What {@code scripts/demo.sh} shows. */
+/** The demo that {@code scripts/demo.sh} runs. */
 @Command(
         name = "demo",
         mixinStandardHelpOptions = true,
         description = "Kills a real primary and shows what becomes of it.")
 public final class Demo implements Callable<Integer> {
     private static final int WRITES_PER_SECOND = 1_000;
-    /** All nodes share this machine's processors with the client. */
+    /** The write rate for clusters. All nodes share this machine's processors with the client. */
     private static final int DOCUMENTS_PER_SECOND = 100;
 
-    /** Far more than a replica at work takes, and less than the client's patience with an answer. */
+    /** How long a write waits for replicas: far more than a working replica takes, and less than the client's limit for an answer. */
     private static final int WAIT_MILLIS = 500;
 
     private static final Duration START_LIMIT = Duration.ofSeconds(90);
@@ -117,7 +117,7 @@ public final class Demo implements Callable<Integer> {
         return ended(code, work);
     }
 
-    /** Says why; returns the exit code. */
+    /** Prints why the demo has failed; returns the exit code. */
     static int failed(Exception e) {
         // What follows in the message are logs, which are kept.
         String cause = String.valueOf(e.getMessage()).lines().findFirst().orElse(e.toString());
@@ -125,7 +125,7 @@ public final class Demo implements Callable<Integer> {
         return 1;
     }
 
-    /** Keeps the logs where it didn't end well; returns the exit code. */
+    /** Keeps the logs if the demo didn't end well; returns the exit code. */
     static int ended(int code, Path work) throws IOException {
         if (code != 0) {
             Path logs = Arena.keepLogs(work, Files.createTempDirectory("ha-arbiter-demo-logs-"));
@@ -179,17 +179,17 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-    /** How the client writes. */
+    /** The client that the demo writes with. */
     static DataClient writes(Arena arena, int waitFor) {
         return waitFor == 0 ? arena.writes() : DataClient.redisWaitingFor(waitFor, WAIT_MILLIS);
     }
 
-    /** Whether a client that writes so was never promised that acknowledged writes stay. */
+    /** True if a client with this engine and wait was never promised that acknowledged writes stay. */
     static boolean mayLose(ArenaPlan.Engine engine, int waitFor) {
         return engine == ArenaPlan.Engine.REDIS && waitFor == 0;
     }
 
-    /** What is wrong with {@code --wait}. */
+    /** The mistake in {@code --wait}; empty if there is none. */
     static Optional<String> mistake(ArenaPlan.Engine engine, int waitFor) {
         if (waitFor < 0) {
             return Optional.of("--wait: " + waitFor + " (must be 0 or more)");
@@ -244,7 +244,7 @@ public final class Demo implements Callable<Integer> {
         new CountDownLatch(1).await();
     }
 
-    /** Where a browser on this machine finds the console. */
+    /** The console's URL for a browser on this machine. */
     static String console(Arena arena) {
         return "http://" + arena.admin(arena.masterNames().get(0)) + "/console/";
     }

@@ -21,18 +21,18 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * The embedded DNS server beside BIND, Knot and PowerDNS: the same zone, the same queries, in turn, in the same run. The server
- * is on the first processor and dnsperf on the second, where there are two.
+ * Compares the embedded DNS server with BIND, Knot and PowerDNS: the same zone, the same queries, in turn, in the same run. If there
+ * are two processors, the server runs on the first and dnsperf on the second.
  */
 @Command(name = "dns", mixinStandardHelpOptions = true, description = "Compares DNS servers.")
 public final class DnsBench implements Callable<Integer> {
-    /** The kernel reports processor time in units of this to programs, whatever its own are. */
+    /** The unit in which the kernel reports processor time to programs, whatever its own unit is. */
     private static final double TICK_MICROS = 10_000;
 
     private static final Pattern COMPLETED = Pattern.compile("Queries completed: +(\\d+)");
     private static final Pattern LOST = Pattern.compile("Queries lost: +(\\d+)");
     private static final Pattern PER_SECOND = Pattern.compile("Queries per second: +([0-9.]+)");
-    /** Of -v: one line a query, with its seconds at the end. */
+    /** A line of dnsperf's output with -v: one line for each query, with the query's seconds at the end. */
     private static final Pattern LATENCY = Pattern.compile("(?m)^> \\S+ .* ([0-9]+\\.[0-9]+)$");
 
     @Option(names = "--names", defaultValue = "4000", description = "names of the zone (default: ${DEFAULT-VALUE})")

@@ -38,8 +38,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Sends packets to a DNS server and says of each kind whether the answer is what the RFCs ask for. BIND, Knot and PowerDNS
- * can be tried by the same packets, so that it shows where a check, rather than a server, is wrong.
+ * Sends packets to a DNS server, and reports for each kind whether the answer is what the RFCs ask for. BIND, Knot and PowerDNS can
+ * be tried with the same packets. That shows where a check, rather than a server, is wrong.
  */
 @Command(
         name = "dns-conformance",
@@ -73,13 +73,13 @@ public final class DnsConformance implements Callable<Integer> {
     private int passed;
     private int failed;
 
-    /** One check: null where it holds, else what was seen instead. */
+    /** One check. It returns null if it holds, and otherwise what was seen instead. */
     private interface Check {
         @Nullable
         String problem() throws IOException;
     }
 
-    /** What a message is asked for. */
+    /** A requirement on a message. */
     private interface Wanted {
         @Nullable
         String problem(Message message) throws IOException;
@@ -191,7 +191,7 @@ public final class DnsConformance implements Callable<Integer> {
         return unless(found == there, there ? "no SOA record" : "an SOA record (must be none)");
     }
 
-    /** An OPT record of version 0, with flags and without options that weren't understood. */
+    /** Checks that a message has an OPT record of version 0, without unknown flags or options. */
     private static @Nullable String opt(Message message, boolean dnssecOk) {
         OPTRecord opt = message.getOPT();
         if (opt == null) {
@@ -421,7 +421,7 @@ public final class DnsConformance implements Callable<Integer> {
                                 "empty")));
     }
 
-    /** In three attempts: its queue may be full of what was sent just before. */
+    /** True if the server answers within three attempts. Its queue may be full of the packets that were sent just before. */
     private static boolean answers(Endpoint address, String name) throws IOException {
         for (int attempt = 0; attempt < 3; attempt++) {
             byte[] response = DnsExchange.udp(address, query(name, Type.A).toWire());
@@ -624,7 +624,7 @@ public final class DnsConformance implements Callable<Integer> {
         }
     }
 
-    /** Whatever comes, it goes on to answer. */
+    /** Checks that the server goes on answering, whatever packets it gets. */
     private void mutations(Endpoint address) {
         check(packets + " packets mutated by chance (seed " + seed + "): it goes on to answer", () -> {
             Random random = new Random(seed);

@@ -46,7 +46,7 @@ final class DnsContender implements AutoCloseable {
         this.process = new ServerProcess(name, Host.here(), whole, work.resolve("log"));
     }
 
-    /** The beginning of a command that is to run on one processor; empty where there is only one. */
+    /** The prefix that makes a command run on one processor; empty if the machine has only one. */
     static List<String> onProcessor(int processor) {
         return Runtime.getRuntime().availableProcessors() > 1
                 ? List.of(Servers.onPath("taskset").toString(), "-c", Integer.toString(processor))
@@ -119,7 +119,7 @@ final class DnsContender implements AutoCloseable {
         return new DnsContender("Knot", address, List.of(program("HA_KNOTD", "knotd"), "-c", conf.toString()), work);
     }
 
-    /** With its caches as they are by default: what it answers from them may be 20 s old. */
+    /** Creates a PowerDNS with its default caches. Answers from these caches may be 20 s old. */
     static DnsContender powerDns(Path work, DnsTrialZone zone) throws IOException {
         Endpoint address = freeEndpoint();
         Files.createDirectories(work);
@@ -137,7 +137,7 @@ final class DnsContender implements AutoCloseable {
         return new DnsContender("PowerDNS", address, powerDnsCommand(work), work);
     }
 
-    /** What starts a PowerDNS with the {@code pdns.conf} in a directory. */
+    /** The command that starts a PowerDNS with the {@code pdns.conf} in a directory. */
     static List<String> powerDnsCommand(Path work) {
         return List.of(
                 program("HA_PDNS_SERVER", "pdns_server"),
@@ -218,7 +218,7 @@ final class DnsContender implements AutoCloseable {
         return process.pid();
     }
 
-    /** Starts it, and waits until it answers. */
+    /** Starts the server, and waits until it answers. */
     void start() throws IOException {
         process.start();
         long end = System.nanoTime() + START_LIMIT.toNanos();

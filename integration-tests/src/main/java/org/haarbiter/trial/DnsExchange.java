@@ -12,11 +12,11 @@ import java.util.Arrays;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
-/** One packet there and one back, as bytes. No state; any thread. */
+/** Sends one packet to a DNS server and receives one back, as bytes. No state; any thread. */
 final class DnsExchange {
 
     private static final int LIMIT_MILLIS = 3_000;
-    /** Where no answer is right, this long is waited for one. */
+    /** How long to wait for an answer when the correct behaviour is not to answer. */
     private static final int SILENCE_MILLIS = 300;
 
     private DnsExchange() {}

@@ -43,7 +43,7 @@ final class DnsTransferTrial {
 
     private DnsTransferTrial() {}
 
-    /** Tells each check's name and what went wrong, or null. */
+    /** Runs the trial, and reports each check's name with its failure, or with null. */
     static void run(Path work, BiConsumer<String, @Nullable String> check) throws IOException {
         Endpoint primary = DnsContender.freeEndpoint();
         Endpoint bind = DnsContender.freeEndpoint();

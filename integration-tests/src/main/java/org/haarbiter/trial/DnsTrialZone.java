@@ -32,7 +32,11 @@ final class DnsTrialZone {
     private final List<Line> lines = new ArrayList<>();
     private final List<String> queries = new ArrayList<>();
 
-    /** @param names how many besides that of the server */
+    /**
+     * Creates the zone.
+     *
+     * @param names the number of names besides the server's own name
+     */
     DnsTrialZone(int names) {
         lines.add(new Line("ns1", RecordType.A, "127.0.0.1", new RecordData.Host("127.0.0.1")));
         for (int i = 0; i < names; i++) {
@@ -53,7 +57,7 @@ final class DnsTrialZone {
         }
     }
 
-    /** What conformance is tried on: an alias, a wildcard, and a set that fits into no datagram. */
+    /** Adds the records for conformance checks: an alias, a wildcard, and a set that fits into no datagram. */
     private void addOddities() {
         lines.add(new Line("alias", RecordType.CNAME, "ns1." + ZONE, new RecordData.Alias("ns1")));
         lines.add(new Line("*.wild", RecordType.A, "10.254.0.1", new RecordData.Host("10.254.0.1")));
@@ -63,7 +67,7 @@ final class DnsTrialZone {
         }
     }
 
-    /** Of ten names, seven and a half have an IPv4 address. */
+    /** The record of one name. Three quarters of the names have an IPv4 address. */
     private static Line line(int i) {
         String name = String.format(Locale.ROOT, "group%05d", i);
         if (i % 40 < 30) {
@@ -84,7 +88,7 @@ final class DnsTrialZone {
         return new Line(name + "-text", RecordType.TXT, "\"epoch " + i + "\"", new RecordData.Text("epoch " + i));
     }
 
-    /** With answers of their own for two regions at each IPv4 address. */
+    /** The zone's contents, with separate answers for two regions at each IPv4 address. */
     ZoneContents contents(long serial) {
         ZoneContents.Builder builder = ZoneContents.of(ZONE, serial, AUTHORITY, List.of("ns1"));
         Map<String, List<RecordData>> all = new LinkedHashMap<>();
@@ -102,7 +106,7 @@ final class DnsTrialZone {
         return builder.build();
     }
 
-    /** Networks of all regions, with that of the clients of a trial in the north. */
+    /** The networks of all regions. The network of a trial's clients is in the north. */
     List<String> regionLines() {
         List<String> networks = new ArrayList<>(List.of("127.0.0.0/8 north"));
         for (int i = 0; i < 1_000; i++) {
@@ -111,7 +115,7 @@ final class DnsTrialZone {
         return networks;
     }
 
-    /** As BIND and Knot read it. */
+    /** The zone as a file that BIND and Knot read. */
     String zoneFile() {
         StringBuilder text = new StringBuilder("$TTL 1\n@ 60 SOA ns1 hostmaster 1 3600 600 86400 1\n@ 60 NS ns1\n");
         for (Line line : lines) {
@@ -125,7 +129,7 @@ final class DnsTrialZone {
         return text.toString();
     }
 
-    /** As PowerDNS has it in SQLite, behind its schema. */
+    /** The zone as PowerDNS has it in SQLite, to be loaded after its schema. */
     String sql() {
         String bare = bare(ZONE);
         StringBuilder text = new StringBuilder("BEGIN;\nINSERT INTO domains (id, name, type) VALUES (1, '")
@@ -165,7 +169,7 @@ final class DnsTrialZone {
         return name.substring(0, name.length() - 1);
     }
 
-    /** As dnsperf reads them, in an order by chance. */
+    /** The queries as dnsperf reads them, in random order. */
     List<String> queries() {
         return List.copyOf(queries);
     }

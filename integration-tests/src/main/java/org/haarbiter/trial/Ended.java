@@ -7,7 +7,7 @@ import java.nio.file.Path;
 /** A command that has ended: its exit code, and what it printed. */
 record Ended(int code, String out, String err) {
 
-    /** Runs it to its end, with nothing to read on its standard input. */
+    /** Runs a command to its end, with nothing to read on its standard input. */
     static Ended of(ProcessBuilder command) throws IOException, InterruptedException {
         Path out = Files.createTempFile("out-", ".txt");
         Path err = Files.createTempFile("err-", ".txt");
@@ -25,7 +25,7 @@ record Ended(int code, String out, String err) {
         }
     }
 
-    /** All that it printed: standard output, then standard error. */
+    /** The command's whole output: standard output, then standard error. */
     String said() {
         return out + err;
     }

@@ -31,10 +31,10 @@ public final class FailoverBench implements Callable<Integer> {
 
     private static final int WARM_UPS = 3;
     private static final int USUAL_MEMBERS = 4;
-    /** By then a server that was cut off is fenced, one way or another. */
+    /** The time by which a server that was cut off is fenced, one way or another. */
     private static final Duration FENCE_LIMIT = Duration.ofSeconds(5);
 
-    /** What Sentinel is given for {@code down-after-milliseconds}: what it ships with for many, and what is asked of it at most. */
+    /** The values that Sentinel is given for {@code down-after-milliseconds}, from a commonly shipped value to the most demanding. */
     private static final List<Integer> DOWN_AFTER_MILLIS = List.of(5_000, 1_000, 500);
 
     private static final Duration LASTING = Duration.ofSeconds(10);
@@ -136,8 +136,8 @@ public final class FailoverBench implements Callable<Integer> {
     }
 
     /**
-     * Exits with 0 when no acknowledged write was lost and no two writers were seen. A plain client of Redis may lose what was
-     * acknowledged, so there only two writers count.
+     * Exits with 0 when no acknowledged write was lost and no two writers were seen. A plain client of Redis may lose acknowledged
+     * writes, so for that client only two writers count as a failure.
      */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new FailoverBench()).execute(arguments));
@@ -232,9 +232,9 @@ public final class FailoverBench implements Callable<Integer> {
     /**
      * All runs under one keeper.
      *
-     * @param results of those that count for figures
-     * @param lost in all, the warm-ups too: what must not happen counts in whatever run it was
-     * @param twoWritersMillis the same
+     * @param results the results of the runs that count for the figures
+     * @param lost the lost writes of all runs, the warm-ups too: a violation counts in any run
+     * @param twoWritersMillis the time with two writers, also including the warm-ups
      */
     private record Series(String keeper, List<FailoverTrial.Result> results, long lost, double twoWritersMillis) {
         /** The member that was struck last. */

@@ -20,39 +20,39 @@ public final class FailoverTrial {
     private static final int SECONDS_BEFORE = 3;
     private static final int AFTER = 300;
 
-    /** Numbers that a run's clients may use. */
+    /** The count of numbers that a run's clients may use. */
     static final long NUMBERS = 1_000_000;
 
     private static final long BESIDE = NUMBERS / 2;
 
-    /** By then whoever keeps the group has noticed that a server is back: Sentinel takes 10 to 18 s. */
+    /** The time by which the group's keeper has noticed that a server is back. Sentinel takes 10 to 18 s. */
     private static final Duration BACK = Duration.ofSeconds(20);
 
     /** How the client finds the primary. */
     public enum Client {
-        /** It knows the write name, and resolves it at each connect. */
+        /** The client knows the write name, and resolves it at each connect. */
         DNS,
-        /** It tries every member. */
+        /** The client tries every member. */
         ANY,
-        /** It asks the masters as it would ask Redis Sentinels, or these where they keep the group. */
+        /** The client asks the masters as it would ask Redis Sentinels, or asks real Sentinels if they keep the group. */
         SENTINEL;
 
-        /** As commands write it. */
+        /** The client's name, as commands write it. */
         String word() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
 
     /**
-     * What came of it. All times in ms, from the fault where not said otherwise.
+     * The result of a failover. All times are in ms, counted from the fault unless said otherwise.
      *
-     * @param outageMillis from the last acknowledged write before to the first after, anywhere
+     * @param outageMillis the time from the last acknowledged write before the fault to the first after it, on any server
      * @param firstWriteMillis the first acknowledged write at the new primary
-     * @param keeper what kept the group available
-     * @param phases durations as the arbiter logged them
-     * @param acknowledged writes in all
+     * @param keeper the keeper that kept the group available
+     * @param phases the durations of the phases, as the arbiter logged them
+     * @param acknowledged the total number of acknowledged writes
      * @param lost acknowledged writes that the new primary lacks
-     * @param twoWritersMillis for how long a former primary acknowledged writes beside a later one, as clients can prove it
+     * @param twoWritersMillis for how long a former primary acknowledged writes beside a later primary, as clients can prove it
      */
     public record Result(
             String engine,
@@ -71,18 +71,18 @@ public final class FailoverTrial {
     private FailoverTrial() {}
 
     /**
-     * What happens in one.
+     * The plan of one failover.
      *
-     * @param client how it finds the primary
-     * @param writes how it speaks with servers
+     * @param client how the client finds the primary
+     * @param writes how the client speaks with servers
      * @param writesPerSecond 1 to 20 000
-     * @param firstId its first number; {@link #NUMBERS} are its own
-     * @param lasting how long the fault lasts, with the client at work until the struck server has been back for {@link #BACK};
-     *     zero where the fault stays, and a cut ends with the run. In a cut that lasts a second client is beside the primary
+     * @param firstId the client's first number; the run may use {@link #NUMBERS} numbers
+     * @param lasting how long the fault lasts. The client works until the struck server has been back for {@link #BACK}. With zero
+     *     the fault stays, and a cut ends with the run. During a lasting cut a second client runs beside the primary
      */
     record Plan(Fault fault, Client client, DataClient writes, int writesPerSecond, long firstId, Duration lasting) {}
 
-    /** As with the engine's plain client and the arena's own arbiter. */
+    /** Runs one failover with the engine's plain client and the arena's own arbiter. */
     public static Result run(Arena arena, Fault fault, Client client, int writesPerSecond, long firstId)
             throws IOException {
         return run(
@@ -91,7 +91,7 @@ public final class FailoverTrial {
                 new Plan(fault, client, arena.writes(), writesPerSecond, firstId, Duration.ZERO));
     }
 
-    /** Runs one; the group must be whole. Where the fault doesn't end, the struck server stays as it left it. */
+    /** Runs one failover; the group must be whole. If the fault doesn't end, the struck server stays as the fault left it. */
     static Result run(Arena arena, Keeper keeper, Plan plan) throws IOException {
         DatabaseServer old = keeper.awaitWhole(LIMIT);
         WriteLoad.Behaviour behaviour = WriteLoad.Behaviour.of(8, plan.writesPerSecond())

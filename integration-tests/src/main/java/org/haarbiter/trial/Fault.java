@@ -3,18 +3,18 @@ package org.haarbiter.trial;
 import java.io.IOException;
 import org.haarbiter.lab.DatabaseServer;
 
-/** What is done to the primary. */
+/** A fault that strikes the primary. */
 public enum Fault {
     /** SIGKILL. */
     KILL,
     /** SIGSTOP: connects still succeed, nothing is answered. */
     HANG,
-    /** Its host is cut off from everything. */
+    /** The primary's host is cut off from everything. */
     PARTITION,
-    /** None: a person moves the primary while it is well. */
+    /** No fault: an operator moves the primary while it is well. */
     SWITCHOVER;
 
-    /** Does it. */
+    /** Strikes the primary with this fault. */
     void strike(Arena arena, Keeper keeper, DatabaseServer primary) throws IOException {
         switch (this) {
             case KILL -> primary.kill9();
@@ -24,7 +24,7 @@ public enum Fault {
         }
     }
 
-    /** Ends it: the server is there again, in whatever state its keeper left it. */
+    /** Ends this fault: the server is there again, in whatever state its keeper left it. */
     void end(Arena arena, DatabaseServer struck) throws IOException {
         switch (this) {
             case KILL -> {}
@@ -39,7 +39,7 @@ public enum Fault {
         }
     }
 
-    /** As commands write it. */
+    /** The fault's name, as commands write it. */
     public String word() {
         return name().toLowerCase(java.util.Locale.ROOT);
     }

@@ -27,34 +27,34 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One story, played once on a whole arena with clients at work in both sites, and judged by what these saw. Afterwards the
+ * One story, played once on a whole arena with clients at work in both sites, and judged by what the clients saw. Afterwards the
  * arena is whole again, unless the result says otherwise. One thread.
  */
 final class FaultRound {
     private static final Duration LIMIT = Duration.ofSeconds(90);
     private static final Duration PATIENCE = Duration.ofSeconds(30);
-    /** A replica on a busy machine is so far behind. */
+    /** The lag of a replica on a busy machine. */
     private static final long LAG_MILLIS = 500;
 
     private static final long LOOK_NANOS = 100_000_000;
 
     /**
-     * What came of it. Times in ms.
+     * The result of a round. Times are in ms.
      *
-     * @param broken what must not be, as sentences; empty where everything held
+     * @param broken the violations, as sentences; empty if everything held
      * @param outageMillis the longest time without any acknowledged write from the fault on
-     * @param longestOutageMillis the same for the client that was worst off
-     * @param wholeMillis from the end of the fault until the group was whole again; negative where it isn't
-     * @param acknowledged writes of all clients
-     * @param lost of these, missing on the last primary
+     * @param longestOutageMillis the outage of the client that was worst off
+     * @param wholeMillis the time from the end of the fault until the group was whole again; negative if it isn't whole
+     * @param acknowledged the acknowledged writes of all clients
+     * @param lost the acknowledged writes that are missing on the last primary
      * @param lostMillis see {@link HistoryCheck.Verdict#lostMillis}
      * @param twoWritersMillis for how long a former primary went on acknowledging, as clients can prove it
-     * @param readsBack reads that found less than had been seen before
-     * @param reads of all clients
-     * @param stalestMillis how old the oldest of these was
-     * @param roles who was primary, and who led, before the fault
-     * @param arbiter what it did
-     * @param notes what else there is to know
+     * @param readsBack the stale reads, which found less than had been seen before
+     * @param reads the reads of all clients
+     * @param stalestMillis the age of the stalest read
+     * @param roles the primary and the leader before the fault
+     * @param arbiter what the arbiter did
+     * @param notes further remarks
      */
     record Result(
             ArenaPlan.Engine engine,
@@ -100,7 +100,7 @@ final class FaultRound {
                     notes);
         }
 
-        /** One line. */
+        /** The result as one line. */
         String line() {
             return String.format(
                     Locale.ROOT,
@@ -145,10 +145,10 @@ final class FaultRound {
     }
 
     /**
-     * Plays one.
+     * Plays one round.
      *
      * @param random picks what the story leaves to chance
-     * @param firstNumber the clients' numbers begin here; {@link SiteClients#NUMBERS} are taken
+     * @param firstNumber the clients' first number; they take {@link SiteClients#NUMBERS} numbers
      */
     static Result play(Arena arena, Story story, Random random, long firstNumber) throws IOException {
         arena.makeWhole(LIMIT);
@@ -198,8 +198,9 @@ final class FaultRound {
     }
 
     /**
-     * Starts servers that have ended, as a service manager does, and rebuilds who is kept away for what only it has. On a busy
-     * machine a member never catches up with clients that go on: after a while they are stopped. Says whether they still work.
+     * Starts servers that have ended, as a service manager does, and rebuilds members that are kept away for data that only they have.
+     * On a busy machine a member never catches up while the clients go on, so they are stopped after a while. Returns true if the
+     * clients still work.
      */
     private boolean makeWhole(long overNanos) throws IOException {
         boolean atWork = true;
@@ -282,7 +283,7 @@ final class FaultRound {
                 notes);
     }
 
-    /** Nothing ends a master or an agent but a story, and that one has started it again. */
+    /** Checks that all masters and agents run. Only a story ends one of them, and that story has started it again. */
     private void theArbiterRuns() {
         for (String master : arena.masterNames()) {
             if (!arena.master(master).isAlive()) {
@@ -328,8 +329,9 @@ final class FaultRound {
     }
 
     /**
-     * Where a server acknowledges before a replica has the write, those of its last moments may be lost: while it has permission
-     * and the others don't hear it, and no more. Who waits for a replica loses nothing that a replica in reach has.
+     * Judges the lost writes. A server that acknowledges before a replica has the write may lose the writes of its last moments. These
+     * moments last only while it has a lease and the others don't hear it. A client that waits for a replica loses nothing that a
+     * reachable replica has.
      */
     private void judgeLost(HistoryCheck.Verdict verdict) {
         boolean lossless = arena.plan().engine().isSql();
@@ -358,8 +360,8 @@ final class FaultRound {
     }
 
     /**
-     * A former primary that the others can't reach answers reads until its lease is over; one that does so for longer isn't
-     * fenced.
+     * Judges the stale reads. A former primary that the others can't reach answers reads until its lease is over. If it answers for
+     * longer, it isn't fenced.
      */
     private void judgeReads(HistoryCheck.Verdict verdict) {
         long limit = 2L * timing().leaseMillis();
@@ -376,7 +378,7 @@ final class FaultRound {
                         limit)));
     }
 
-    /** What the last primary holds of this round; also says where another member doesn't hold the same. */
+    /** The numbers of this round that the last primary holds. Also reports any other member that doesn't hold the same data. */
     private Set<Long> present() {
         Set<Long> present = new HashSet<>();
         try {

@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
 public final class FaultsBench implements Callable<Integer> {
     private static final Duration START_LIMIT = Duration.ofMinutes(2);
 
-    /** After so many broken rounds more evidence tells nothing new. */
+    /** The number of broken rounds after which more evidence tells nothing new. */
     private static final int MOST_BROKEN = 20;
 
     @Option(
@@ -115,7 +115,7 @@ public final class FaultsBench implements Callable<Integer> {
         return broken == 0 ? 0 : 1;
     }
 
-    /** So many, each as often as the others, in any order. */
+    /** Draws the given number of stories, each as often as the others, in random order. */
     private static List<Story> drawn(List<Story> stories, int count, Random random) {
         List<Story> drawn = new ArrayList<>();
         while (drawn.size() < count) {
@@ -126,7 +126,7 @@ public final class FaultsBench implements Callable<Integer> {
         return drawn;
     }
 
-    /** One arena for all, and another one after a broken round. */
+    /** Plays all stories on one arena, and opens a new arena after a broken round. */
     private void playOn(ArenaPlan.Engine on, List<Story> stories, Random random, long drawn)
             throws IOException, SQLException {
         int next = 0;
@@ -154,8 +154,8 @@ public final class FaultsBench implements Callable<Integer> {
     }
 
     /**
-     * MariaDB can prove a switch only by all replicas, so with three of them a lost site would never be one; and what waits for one
-     * replica of Redis is safe only while all are in reach.
+     * The arena's plan for an engine. MariaDB can prove a switch only with all replicas, so with three replicas a lost site would never
+     * lead to a switch. A write that waits for one Redis replica is safe only while all replicas are in reach.
      */
     static ArenaPlan plan(ArenaPlan.Engine on, Path work, String profile) {
         int members = on == ArenaPlan.Engine.MYSQL ? 4 : 3;

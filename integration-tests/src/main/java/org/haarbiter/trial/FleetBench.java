@@ -109,7 +109,7 @@ public final class FleetBench implements Callable<Integer> {
         return 0;
     }
 
-    /** Each on an address of its own, so that no other test's ports are in the way. */
+    /** The masters' endpoints, each on an address of its own, so that no other test's ports are in the way. */
     private List<Endpoint> endpoints(int port) {
         List<Endpoint> endpoints = new ArrayList<>();
         for (int i = 1; i <= masters; i++) {
@@ -187,7 +187,7 @@ public final class FleetBench implements Callable<Integer> {
         return values;
     }
 
-    /** After a collection: what is held, not what is left lying; -1 where the JDK's tool is missing. */
+    /** The used heap after a garbage collection, so without garbage; -1 if the JDK's tool is missing. */
     private static long heapMegabytes(long pid) throws IOException, InterruptedException {
         Path tool = Path.of(System.getProperty("java.home"), "bin", "jcmd");
         if (!Files.isExecutable(tool)) {
@@ -203,7 +203,7 @@ public final class FleetBench implements Callable<Integer> {
         return kilobytes / 1024;
     }
 
-    /** Of the whole command, as a person waits for it. */
+    /** Measures a whole hactl command, as long as an operator waits for it. */
     private Spread time(ArbiterApi api, String... arguments) throws IOException, InterruptedException {
         double[] millis = new double[runs];
         for (int run = 0; run < runs; run++) {

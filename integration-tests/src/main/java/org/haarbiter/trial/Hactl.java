@@ -8,17 +8,17 @@ import java.util.List;
 final class Hactl {
     private Hactl() {}
 
-    /** Lets its output through; returns its exit code. */
+    /** Runs hactl and lets its output through; returns its exit code. */
     static int run(Arena arena, String... arguments) throws IOException, InterruptedException {
         return prepared(arena, arguments).inheritIO().start().waitFor();
     }
 
-    /** Keeps its output. */
+    /** Runs hactl and keeps its output. */
     static Ended ended(Arena arena, String... arguments) throws IOException, InterruptedException {
         return Ended.of(prepared(arena, arguments));
     }
 
-    /** As {@link #ended}, by a person whom hactl finds behind a sudo. */
+    /** Runs hactl like {@link #ended}, as an operator whom hactl finds behind a sudo. */
     static Ended endedAs(String person, Arena arena, String... arguments) throws IOException, InterruptedException {
         ProcessBuilder command = prepared(arena, arguments);
         command.environment().put("SUDO_USER", person);

@@ -6,19 +6,19 @@ import java.util.SortedMap;
 import org.haarbiter.lab.DatabaseServer;
 import org.haarbiter.lab.WriteLoad;
 
-/** What keeps an arena's group available: this arbiter, or another that it is compared with. One thread. */
+/** The system that keeps an arena's group available: this arbiter, or another system that it is compared with. One thread. */
 interface Keeper {
 
-    /** As tables name it. */
+    /** The keeper's name in tables. */
     String word();
 
-    /** Waits until all members are there and one of them is primary; returns that one. */
+    /** Waits until all members are there and one of them is primary; returns the primary. */
     DatabaseServer awaitWhole(Duration limit) throws IOException;
 
-    /** Waits until a switch is over, for whoever asks for the primary; returns that one. */
+    /** Waits until a switch is over, as seen by a client that asks for the primary; returns the primary. */
     DatabaseServer awaitSettled(Duration limit) throws IOException;
 
-    /** Where such a client looks for the primary. */
+    /** The target at which the given kind of client looks for the primary. */
     WriteLoad.Target target(FailoverTrial.Client client);
 
     /** Asks for a planned switch; returns at once. */

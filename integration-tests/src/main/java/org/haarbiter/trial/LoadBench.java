@@ -17,7 +17,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Whether groups survive a machine that has too much to do. */
+/** Measures whether groups survive an overloaded machine. */
 @Command(
         name = "load",
         mixinStandardHelpOptions = true,
@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
 public final class LoadBench implements Callable<Integer> {
     private static final int LEAST_SECONDS = 30;
 
-    /** Of each trial's time; the rest of it is crowded. */
+    /** The share of each trial's time that is spent at rest. For the remaining time the machine is crowded. */
     private static final double AT_REST = 0.2;
 
     @Option(

@@ -21,8 +21,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * How soon the masters have a leader, and whether they keep it. The processes are those of a whole arena, with servers and
- * agents; what the masters know is read from their admin API every few milliseconds.
+ * Measures how soon the masters have a leader, and whether they keep it. The processes are those of a whole arena, with servers and
+ * agents. The masters' state is read from their admin API every few milliseconds.
  */
 @Command(name = "masters", mixinStandardHelpOptions = true, description = "Times elections, and counts false alarms.")
 public final class MastersBench implements Callable<Integer> {
@@ -81,7 +81,7 @@ public final class MastersBench implements Callable<Integer> {
         return report(first, next, changes);
     }
 
-    /** From the SIGKILL of the leader until another one knows that it leads. The killed one is back when this returns. */
+    /** The time from the SIGKILL of the leader until another master knows that it leads. The killed master is back when this returns. */
     private static double nextLeaderMillis(Arena arena) throws IOException {
         String leader = arena.awaitLeader(LIMIT);
         List<String> others =
@@ -95,7 +95,10 @@ public final class MastersBench implements Callable<Integer> {
         return millis;
     }
 
-    /** From the start of the second master's process, the first being up for long, until one of the two knows it leads. */
+    /**
+     * The time from the start of the second master's process until one of the two masters knows that it leads. The first master has been
+     * up for long.
+     */
     private static double firstLeaderMillis(Arena arena) throws IOException {
         List<String> all = arena.masterNames();
         for (String master : all) {
@@ -132,7 +135,7 @@ public final class MastersBench implements Callable<Integer> {
         }
     }
 
-    /** Until every master knows the same leader. */
+    /** Waits until every master knows the same leader. */
     private static void awaitFollowing(Arena arena) {
         long end = System.nanoTime() + LIMIT.toNanos();
         while (leadership(arena) == null) {
@@ -142,7 +145,7 @@ public final class MastersBench implements Callable<Integer> {
 
     private record Leadership(String leader, long term) {}
 
-    /** What all masters agree on; null where they don't, or one doesn't answer. */
+    /** The leadership that all masters agree on; null if they don't agree, or a master doesn't answer. */
     private static @Nullable Leadership leadership(Arena arena) {
         Leadership agreed = null;
         for (String master : arena.masterNames()) {
@@ -157,7 +160,7 @@ public final class MastersBench implements Callable<Integer> {
         return agreed;
     }
 
-    /** How many elections there were while every processor had more to do than it could. */
+    /** The number of elections while every processor was overloaded. */
     private long changesUnderLoad(Arena arena) throws IOException {
         if (loadSeconds == 0) {
             return 0;

@@ -30,7 +30,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** What the member service adds to the arbiter's outage, what its calls cost, and whether it minds how many shards there are. */
+/** Measures what the member service adds to the arbiter's outage, what its calls cost, and whether the number of shards matters. */
 @Command(
         name = "member",
         mixinStandardHelpOptions = true,
@@ -42,7 +42,7 @@ public final class MemberBench implements Callable<Integer> {
     private static final int COST_SECONDS = 15;
     private static final int RATE = 100;
 
-    /** Of bindings, each with so many reads. */
+    /** The bindings a second while reads are measured. Each binding comes with a fixed number of reads. */
     private static final int READERS_RATE = 10;
 
     private static final int READS = 20;
@@ -50,7 +50,7 @@ public final class MemberBench implements Callable<Integer> {
     private static final int WARM_SECONDS = 20;
     private static final int LATENCY_SECONDS = 60;
 
-    /** Of each service: the machine is to have time left, or one sees only that. */
+    /** The rate for each service while latencies are measured. The machine must have time left, or the figures show only its overload. */
     private static final int LATENCY_RATE = 15;
 
     private static final Duration REPLICAS_LIMIT = Duration.ofMinutes(15);
@@ -202,7 +202,10 @@ public final class MemberBench implements Callable<Integer> {
                 reads);
     }
 
-    /** As {@code sysbench oltp_write_only} makes them: two updates, a delete and an insert. Returns the server's processor time, in s. */
+    /**
+     * Runs transactions as {@code sysbench oltp_write_only} makes them: two updates, a delete and an insert. Returns the server's
+     * processor time, in s.
+     */
     private static double transactions(SqlServer primary, int count) throws IOException, SQLException {
         try (Connection connection = primary.root();
                 Statement statement = connection.createStatement()) {
@@ -227,7 +230,7 @@ public final class MemberBench implements Callable<Integer> {
         }
     }
 
-    /** Clients take some accounts away again, which is as much work as to bind them. */
+    /** The number of successful operations in a ledger. Clients unbind some accounts again, which is as much work as binding them. */
     private static int done(Path ledger) throws IOException {
         try (Stream<String> lines = Files.lines(ledger)) {
             return (int)
@@ -241,7 +244,7 @@ public final class MemberBench implements Callable<Integer> {
         System.out.printf("%-40s %.2f ms of processor time (%d in all)%n", label, millis, count);
     }
 
-    /** At the same time, since whatever else this machine does slows all of them alike. */
+    /** Measures the latencies of all services at the same time, so that other work on this machine slows all of them alike. */
     private void latencies(MemberFleet fleet, Path work) throws IOException, SQLException, InterruptedException {
         int most = shards.stream().mapToInt(Integer::intValue).max().orElse(0);
         for (SqlServer server : fleet.arena().group().servers()) {
@@ -285,7 +288,10 @@ public final class MemberBench implements Callable<Integer> {
         }
     }
 
-    /** They make all the tables one after the other, which keeps the processors busy for minutes. */
+    /**
+     * Waits until the replicas have created all tables. They create them one after the other, which keeps the processors busy for
+     * minutes.
+     */
     private static void awaitReplicas(MemberFleet fleet) throws IOException, SQLException {
         long end = System.nanoTime() + REPLICAS_LIMIT.toNanos();
         String done = fleet.primary().askRoot("SELECT @@GLOBAL.gtid_executed").replaceAll("\\s", "");
@@ -301,7 +307,7 @@ public final class MemberBench implements Callable<Integer> {
         }
     }
 
-    /** A server reads what a table looks like when it is first used; those of a shard at work are all in use. */
+    /** Uses every table once. A server reads a table's definition at its first use, and all tables of a working shard are in use. */
     private static void open(SqlServer primary, int count) throws SQLException {
         List<String> looks = new ArrayList<>();
         for (int i = 0; i < count; i++) {

@@ -13,7 +13,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** What {@code scripts/demo.sh --workload member} shows. */
+/** The demo that {@code scripts/demo.sh --workload member} runs. */
 @Command(
         name = "demo",
         mixinStandardHelpOptions = true,
@@ -22,22 +22,22 @@ public final class MemberDemo implements Callable<Integer> {
     private static final int SECONDS = 20;
     private static final String LOST_SITE = "south";
 
-    /** Searches a second. */
+    /** The searches a second of the caller "orders". */
     private static final int ORDERS_RATE = 2;
 
     private static final int FLOOD = 20;
 
     private static final int BEFORE_SECONDS = 6;
 
-    /** What is struck. */
+    /** The target of the fault. */
     enum Target {
         /** SIGKILL of the server that takes the members' writes. */
         KILL,
-        /** SIGSTOP of it. */
+        /** SIGSTOP of the server that takes the members' writes. */
         HANG,
-        /** The host of that server is cut off from everything. Needs root. */
+        /** The host of the server that takes the members' writes is cut off from everything. Needs root. */
         PARTITION,
-        /** The site with that server, a master, a cache and a search cluster is cut off. Needs root. */
+        /** The site with the members' primary, a master, a cache and a search cluster is cut off. Needs root. */
         SITE,
         /** SIGKILL of the primary of the cache that the service reads. */
         REDIS,
@@ -65,7 +65,7 @@ public final class MemberDemo implements Callable<Integer> {
         }
     }
 
-    /** Exits with 0 where all that clients were told is true. */
+    /** Exits with 0 if everything that clients were told is true. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new MemberDemo()).execute(arguments));
     }
@@ -94,9 +94,9 @@ public final class MemberDemo implements Callable<Integer> {
     }
 
     /**
-     * Returns the name of what was struck.
+     * Strikes the target, and returns its name.
      *
-     * @param broker null where something else is to be
+     * @param broker the broker to kill; null if the target is something else
      */
     private String strike(MemberFleet fleet, @Nullable ServerProcess broker) throws IOException {
         if (broker != null) {

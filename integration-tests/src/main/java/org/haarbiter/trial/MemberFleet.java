@@ -30,32 +30,32 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The member data path as a user runs it: an arbiter with two groups of MySQL servers for the members, a group of Redis servers for each of two
- * centres, and a group of two Elasticsearch clusters; RocketMQ between them, the service, and what feeds the copies. Everything is on this
- * machine. One thread.
+ * The member data path as a user runs it. An arbiter keeps two groups of MySQL servers for the members, and a group of Redis servers
+ * for each of two centres. It also keeps a group of two Elasticsearch clusters. RocketMQ stands between them; the service and the
+ * feed of the copies run too. Everything is on this machine. One thread.
  */
 final class MemberFleet implements AutoCloseable {
-    /** Of each group. */
+    /** The number of servers in each group. */
     static final int SERVERS = 3;
 
-    /** Has the other half of the shards, and is never struck: half of the bindings need both groups. */
+    /** The second MySQL group. It has the other half of the shards, and is never struck: half of the bindings need both groups. */
     static final String SECOND = "members-b";
 
     /** The group of search clusters. */
     static final String SEARCH = "search";
 
-    /** A search cluster that the arbiter doesn't keep: it is for callers who may not hurt the others. */
+    /** A search cluster that the arbiter doesn't keep. It serves callers that must not hurt the other callers. */
     static final String MARKET = "market";
 
-    /** What stands beside the members' servers. */
+    /** The copies that stand beside the members' servers. */
     enum Copies {
-        /** Nor a second group: bare clients of the one are to see the same outage. */
+        /** No copies, and no second group: bare clients of the only group should see the same outage as the service. */
         NONE,
         /** A cache in each centre, one search cluster without agents, and the stream that feeds them. */
         ONE_CLUSTER,
-        /** The same with two search clusters, which the arbiter keeps. */
+        /** A cache in each centre, two search clusters that the arbiter keeps, and the stream that feeds them. */
         USUAL,
-        /** And {@link #MARKET}. */
+        /** The usual copies, and {@link #MARKET} as well. */
         WITH_MARKET
     }
 
@@ -65,7 +65,7 @@ final class MemberFleet implements AutoCloseable {
     private static final String INDEX = "members-1";
     private static final String ALIAS = "members";
     private static final int CLUSTERS = 2;
-    /** Of a program that runs for a minute, the better compiler would take more than it gives. */
+    /** The programs' Java options. In a program that runs for a minute, the optimising compiler would cost more than it saves. */
     private static final String JAVA_OPTIONS = "HA_ARBITER_JAVA_OPTIONS=-XX:TieredStopAtLevel=1";
 
     private static final int WARM_SECONDS = 8;
@@ -73,7 +73,10 @@ final class MemberFleet implements AutoCloseable {
     /** Searches a second that {@link #MARKET} may ask for. */
     static final int MARKET_RATE = 5;
 
-    /** Bindings a second. At rest the 40 processes take one processor; with 30 a second two were so busy that a request took seconds. */
+    /**
+     * Bindings a second. At rest the 40 processes take one processor. With 30 bindings a second, two processors were so busy that a
+     * request took seconds.
+     */
     static final int RATE = Math.min(100, 5 * Runtime.getRuntime().availableProcessors());
 
     private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -90,11 +93,11 @@ final class MemberFleet implements AutoCloseable {
     private @Nullable ElasticsearchCluster market;
 
     /**
-     * Starts all of it, in an empty directory, and waits until each group is whole and the service takes requests.
+     * Starts the whole fleet in an empty directory, and waits until each group is whole and the service takes requests.
      *
-     * @param layout where each server has a host of its own, so have the caches' and the clusters'; the service, the stream and the clients are where
-     *     nobody is cut off
-     * @param progress hears of each part that is up
+     * @param layout the layout. If each server has a host of its own, so do the servers of the caches and the clusters. The service,
+     *     the stream and the clients run on a host that is never cut off
+     * @param progress is told of each part that is up
      */
     MemberFleet(Path work, ArenaPlan.Layout layout, Copies copies, Consumer<String> progress)
             throws IOException, SQLException, InterruptedException {
@@ -217,7 +220,7 @@ final class MemberFleet implements AutoCloseable {
         progress.accept("the service runs");
     }
 
-    /** For whoever looks at latencies. */
+    /** Warms the service up, for callers that measure latencies. */
     void warmUp() throws IOException {
         // Java compiles what is used: the first seconds' answers would say more of that than of the servers.
         Ended warm = load(WARM_SECONDS, work.resolve("warm-up").toString());
@@ -264,7 +267,11 @@ final class MemberFleet implements AutoCloseable {
                 """.formatted(listen, arena.dns().address());
     }
 
-    /** @param arbiters the group as the arbiter calls it */
+    /**
+     * One group's line in the service's settings.
+     *
+     * @param arbiters the arbiter's name for the group
+     */
     private static String group(String name, String arbiters, int port, String more) {
         return "  %s: {writes: %s-rw.%s., port: %d, %s}\n".formatted(name, arbiters, Arena.ZONE, port, more);
     }
@@ -309,8 +316,8 @@ final class MemberFleet implements AutoCloseable {
     }
 
     /**
-     * One more service, without copies; it ends with the one that is given back. It takes each shard for a group with a pool of its own, as in a
-     * fleet, though one server is behind them all. The schemas are {@code member_SHARDS_NUMBER_0}.
+     * Starts one more service, without copies; it ends with the returned process. The service treats each shard as a group with a pool
+     * of its own, as in a fleet, though one server is behind them all. The schemas are {@code member_SHARDS_NUMBER_0}.
      */
     ServerProcess serve(int shards, int port) throws IOException, InterruptedException {
         String listen = "127.0.0.1:" + port;
@@ -377,7 +384,7 @@ final class MemberFleet implements AutoCloseable {
         return arena;
     }
 
-    /** Where the service takes requests. */
+    /** The URL at which the service takes requests. */
     String url() {
         return "http://" + SERVICE;
     }
@@ -404,7 +411,7 @@ final class MemberFleet implements AutoCloseable {
         return primaryOf(SEARCH, clusters);
     }
 
-    /** As systemd would do, or a person. */
+    /** Starts a search cluster again, as systemd or an operator would. */
     void startAgain(String cluster) throws IOException {
         for (ElasticsearchCluster one : clusters) {
             if (one.name().equals(cluster)) {
@@ -432,8 +439,8 @@ final class MemberFleet implements AutoCloseable {
     }
 
     /**
-     * Waits until a load that is under way has written so many lines into its new ledger. By the clock a strike could come before its first
-     * request: on a busy machine it needs ten seconds to start.
+     * Waits until a running load has written the given number of lines into its new ledger. A strike timed by the clock could come
+     * before the load's first request: on a busy machine the load needs ten seconds to start.
      */
     static void awaitLedger(String ledger, int lines, Future<?> load) throws IOException {
         Path file = Path.of(ledger);
@@ -449,17 +456,17 @@ final class MemberFleet implements AutoCloseable {
         }
     }
 
-    /** Clients at the service, for so many seconds. Any thread. */
+    /** Runs clients against the service for the given number of seconds. Any thread. */
     Ended load(int seconds, String ledger) {
         return load(url(), RATE, 2, seconds, ledger);
     }
 
     /**
-     * The same at any service. Any thread.
+     * Runs clients against the service at the given URL. Any thread.
      *
      * @param rate bindings a second
-     * @param reads members read for each of these
-     * @param more options of {@code member load}
+     * @param reads the members that are read for each binding
+     * @param more further options of {@code member load}
      */
     Ended load(String url, int rate, int reads, int seconds, String ledger, String... more) {
         List<String> arguments = new ArrayList<>(List.of("load", "--url", url, "--ledger", ledger));

@@ -25,8 +25,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * How soon every DNS server says what the masters have committed: those of the masters themselves, and a BIND that copies the zone
- * from them. Beside them runs a real group at rest, whose agents are heard by all masters.
+ * Measures how soon every DNS server answers with what the masters have committed. The servers are the masters' own, and a BIND that
+ * copies the zone from them. Beside them runs a real group at rest, whose agents are heard by all masters.
  */
 @Command(
         name = "names",
@@ -39,7 +39,7 @@ public final class NamesBench implements Callable<Integer> {
     private static final int WARM_UP = 20;
     private static final long PAUSE_NANOS = 50_000_000;
 
-    /** Finer than the figures; four clients that ask without any pause would be what is measured. */
+    /** The polling interval, which is finer than the figures. Without any pause the bench would measure its four clients. */
     private static final long POLL_NANOS = 1_000_000;
 
     @Option(names = "--runs", description = "changes (default: ${DEFAULT-VALUE})", defaultValue = "200")
@@ -161,13 +161,13 @@ public final class NamesBench implements Callable<Integer> {
             stopped = true;
         }
 
-        /** From now on this is what is looked for. */
+        /** Sets the value that the watch looks for from now on. */
         void await(String value) {
             seenNanos = 0;
             wanted = value;
         }
 
-        /** When it was seen, on {@link System#nanoTime}. */
+        /** The time at which the awaited value was seen, on {@link System#nanoTime}. */
         long seen() throws IOException {
             long end = System.nanoTime() + LIMIT.toNanos();
             while (seenNanos == 0) {

@@ -14,10 +14,10 @@ import org.haarbiter.words.Endpoint;
 final class PretendedFleet implements AutoCloseable {
     static final int MEMBERS = 4;
 
-    /** Masters take 2,000 agents of one address. */
+    /** The number of groups that connect from one address. Masters accept 2,000 agents from one address. */
     private static final int GROUPS_OF_ONE_ADDRESS = 400;
 
-    /** All at once, thousands of connects would time out. */
+    /** The rate at which members start. If all started at once, thousands of connects would time out. */
     private static final int STARTS_PER_SECOND = 500;
 
     private final List<LinkLoop> loops = new ArrayList<>();
@@ -25,7 +25,7 @@ final class PretendedFleet implements AutoCloseable {
 
     private final Timing timing;
 
-    /** Doesn't connect yet. */
+    /** Creates the fleet without connecting yet. */
     PretendedFleet(int groups, List<Endpoint> masters, Timing timing) throws UnknownHostException {
         this.timing = timing;
         for (int group = 0; group < groups; group++) {
@@ -39,7 +39,10 @@ final class PretendedFleet implements AutoCloseable {
         }
     }
 
-    /** One member after the other comes, and speaks as often as the timing says, at a moment of its own. Returns at once. */
+    /**
+     * Starts the members one after the other, and returns at once. Each member sends heartbeats as often as the timing says, at a moment
+     * of its own.
+     */
     void start() {
         for (int i = 0; i < members.size(); i++) {
             PretendedMember member = members.get(i);

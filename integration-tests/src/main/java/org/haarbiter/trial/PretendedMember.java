@@ -23,8 +23,8 @@ import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What masters see of a member: heartbeats over real links, and a server that is at once what it shall be. It costs a thousandth of an
- * agent, so that one process can be thousands. Everything happens on the thread of its links.
+ * A pretended member, as masters see it: heartbeats over real links, and a server that reaches its goal at once. It costs a
+ * thousandth of an agent, so one process can play thousands of members. Everything happens on the thread of its links.
  */
 final class PretendedMember implements LinkClientListener {
     private static final String HISTORY = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-";
@@ -52,11 +52,11 @@ final class PretendedMember implements LinkClientListener {
     private volatile boolean closed;
 
     /**
-     * The first member of a group is its primary.
+     * Creates a member. The first member of a group is its primary.
      *
-     * @param group number of the group, 0 to 9999
-     * @param number of the member, from 1 on
-     * @param members of the group
+     * @param group the number of the group, 0 to 9999
+     * @param number the number of the member, from 1 on
+     * @param members the number of members in the group
      */
     PretendedMember(int group, int number, int members, List<Endpoint> masters, Timing timing, LinkLoop loop) {
         this.group = "g%04d".formatted(group);
@@ -81,7 +81,7 @@ final class PretendedMember implements LinkClientListener {
         links.forEach(LinkClient::start);
     }
 
-    /** Tells all masters how the server is. A group at work: each time there are new transactions. */
+    /** Sends the server's state to all masters. Each heartbeat shows new transactions, as in a working group. */
     void beat() {
         transactions += 10;
         boolean follows = source != null;
@@ -169,7 +169,7 @@ final class PretendedMember implements LinkClientListener {
         }
     }
 
-    /** Gives up its links. */
+    /** Closes the member's links. */
     void close() {
         closed = true;
         links.forEach(LinkClient::close);

@@ -4,14 +4,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** What the kernel knows of a process. */
+/** The figures that the kernel has about a process. */
 final class ProcessFigures {
-    /** The kernel reports processor time in units of this to programs, whatever its own are. */
+    /** The unit in which the kernel reports processor time to programs, whatever its own unit is. */
     private static final double TICK_SECONDS = 0.01;
 
     private ProcessFigures() {}
 
-    /** Processor time since its start. */
+    /** The processor time that a process has used since its start. */
     static double processorSeconds(long pid) throws IOException {
         String stat = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
         // The name in brackets may hold blanks; after it come state, ..., utime (12th), stime (13th).
@@ -19,17 +19,17 @@ final class ProcessFigures {
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) * TICK_SECONDS;
     }
 
-    /** Its memory in RAM now. */
+    /** The memory that a process has in RAM now. */
     static long residentMegabytes(long pid) throws IOException {
         return status(pid, "VmRSS:") / 1024;
     }
 
-    /** The most that it has had in RAM. */
+    /** The most memory that a process has had in RAM. */
     static long mostResidentMegabytes(long pid) throws IOException {
         return status(pid, "VmHWM:") / 1024;
     }
 
-    /** How many it has now. */
+    /** The number of threads that a process has now. */
     static long threads(long pid) throws IOException {
         return status(pid, "Threads:");
     }

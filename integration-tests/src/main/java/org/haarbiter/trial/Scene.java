@@ -37,12 +37,12 @@ final class Scene {
         return primary;
     }
 
-    /** A number by chance, 0 to so many. */
+    /** A random number from 0 to the given maximum. */
     long upTo(int most) {
         return random.nextInt(most + 1);
     }
 
-    /** The primary by now. */
+    /** The current primary. */
     DatabaseServer primaryNow() {
         return arena.awaitPrimary(LIMIT);
     }
@@ -54,7 +54,7 @@ final class Scene {
         return replicas;
     }
 
-    /** One of them, by chance. */
+    /** A random replica. */
     DatabaseServer replica() {
         List<DatabaseServer> replicas = replicas();
         return replicas.get(random.nextInt(replicas.size()));
@@ -85,12 +85,15 @@ final class Scene {
         return arena.masterNames().stream().map(arena::node).toList();
     }
 
-    /** The primary's host, and that of its site's clients, who go on talking to it. */
+    /** The primary's host, and the host of its site's clients, which go on talking to the primary. */
     List<NetworkLab.Node> primaryWithClients() {
         return List.of(host(primary), arena.clients(arena.siteOf(primary)));
     }
 
-    /** The servers' and clients' hosts of the primary's site, and the leader's: one master, so the others are a majority. */
+    /**
+     * The hosts of the servers and clients in the primary's site, and the leader's host. The leader is the only master among them, so
+     * the other masters are a majority.
+     */
     List<NetworkLab.Node> primarysSiteWithLeader() {
         List<NetworkLab.Node> side = new ArrayList<>(arena.site(arena.siteOf(primary)));
         side.removeAll(masterHosts());
@@ -98,7 +101,7 @@ final class Scene {
         return side;
     }
 
-    /** Every host that has to do with the group and isn't among these. */
+    /** Every host that has to do with the group and isn't on the given side. */
     List<NetworkLab.Node> othersThan(List<NetworkLab.Node> side) {
         List<NetworkLab.Node> others = new ArrayList<>();
         for (String site : List.of("north", "south", "west")) {
@@ -108,7 +111,7 @@ final class Scene {
         return others;
     }
 
-    /** Whether so many sealed replicas are enough for the group's durability to promote one: see {@code docs/guarantees.md}. */
+    /** True if the group's durability allows a promotion with the given number of sealed replicas: see {@code docs/guarantees.md}. */
     boolean provable(int sealed) {
         if (!arena.plan().engine().isSql()) {
             return true;
@@ -123,7 +126,7 @@ final class Scene {
         lastUntil(System.nanoTime() + millis * 1_000_000L);
     }
 
-    /** The same until a moment of {@link System#nanoTime}. */
+    /** Lets the fault last until a moment of {@link System#nanoTime}. */
     static void lastUntil(long end) {
         while (System.nanoTime() - end < 0) {
             LockSupport.parkNanos(end - System.nanoTime());

@@ -26,9 +26,10 @@ import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What somebody could write for one group on one machine: a program that has sessions open with all its servers, and switches as soon
- * as the primary's process ends. It asks no quorum, gives no permission, keeps no log, names nothing in the DNS, and two of it would make two
- * writers. So what it takes is what servers, clients and machine take; what an arbiter takes beyond that is its own.
+ * A keeper like a script that somebody could write for one group on one machine. It has sessions open with all servers, and switches
+ * as soon as the primary's process ends. It asks no quorum, grants no lease, keeps no log, and publishes nothing in the DNS. Two
+ * such scripts would make two writers. So its time is the time that servers, clients and machine take. Any time beyond that is an
+ * arbiter's own.
  */
 final class ScriptKeeper implements Keeper, AutoCloseable {
     private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -43,7 +44,7 @@ final class ScriptKeeper implements Keeper, AutoCloseable {
     private volatile @Nullable String failure;
     private long epoch = 1_000;
 
-    /** A server with its engine; commands have a thread of their own, looks another. */
+    /** A server with its engine. Commands have a thread of their own, and probes run on another thread. */
     private static final class Seat {
         final DatabaseServer server;
         final Engine engine;
@@ -75,7 +76,7 @@ final class ScriptKeeper implements Keeper, AutoCloseable {
         this.primary = primary.name();
     }
 
-    /** Takes the place of the arena's arbiter, which is ended. */
+    /** Ends the arena's arbiter, and starts a script keeper in its place. */
     static ScriptKeeper start(Arena arena, DatabaseServer primary) throws IOException {
         arena.endArbiter();
         ScriptKeeper keeper = new ScriptKeeper(arena, primary);
@@ -99,7 +100,7 @@ final class ScriptKeeper implements Keeper, AutoCloseable {
         return keeper;
     }
 
-    /** As many as an arbiter would have. */
+    /** The number of acknowledgers that an arbiter would use. */
     private int acknowledgers() {
         return Math.max(1, seats.size() / 2);
     }
@@ -131,7 +132,7 @@ final class ScriptKeeper implements Keeper, AutoCloseable {
                 }));
     }
 
-    /** Something that is waited for. */
+    /** A condition that the keeper waits for. */
     private interface Condition {
         boolean holds();
     }
@@ -222,7 +223,7 @@ final class ScriptKeeper implements Keeper, AutoCloseable {
         });
     }
 
-    /** The struck server comes back as a replica; where it holds more than the others, with a copy of the primary's data. */
+    /** Brings the struck server back as a replica. If it holds more than the others, it gets a copy of the primary's data. */
     void heal(String struck) throws IOException {
         Seat back = seat(struck);
         Seat open = seat(primary);

@@ -22,7 +22,11 @@ final class Searchers implements AutoCloseable {
     private final String caller;
     private final Map<String, Integer> seen = new ConcurrentSkipListMap<>();
 
-    /** @param rate searches a second */
+    /**
+     * Starts the searches.
+     *
+     * @param rate searches a second
+     */
     Searchers(String url, String caller, int rate) {
         this.caller = caller;
         HttpRequest search = HttpRequest.newBuilder(URI.create(url + "/members?platform=p1&most=20"))
@@ -41,7 +45,7 @@ final class Searchers implements AutoCloseable {
                 });
     }
 
-    /** What became of the searches, as people read it. */
+    /** The outcome of the searches, as a readable sentence. */
     String sentence() {
         return "searches of '" + caller + "': "
                 + seen.toString().replaceAll("[{}]", "").replace("=", " ");

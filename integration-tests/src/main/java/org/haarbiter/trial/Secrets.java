@@ -14,11 +14,11 @@ import java.util.stream.Stream;
 import org.haarbiter.lab.Account;
 
 /**
- * Passwords that masters, agents or hactl have said aloud. Each arena looks for them in all logs and switch logs when it ends, whatever was
- * tried in it, and in every answer of hactl; {@link #main} does in the reports of a whole test run.
+ * Finds passwords that masters, agents or hactl have printed. When an arena ends, it searches all logs and switch logs, whatever was
+ * tried in it. Every answer of hactl is searched too. {@link #main} searches the reports of a whole test run.
  */
 public final class Secrets {
-    /** The files that credentials are read from hold them by this name. */
+    /** The pattern of a password in the files from which credentials are read. */
     private static final Pattern PASSWORD = Pattern.compile("(?m)^\\s*password:\\s*(\\S{6,})\\s*$");
 
     private static final Pattern SAID_BY_US = Pattern.compile("log(\\.\\d+)?|.*\\.jsonl(\\.\\d+)?");
@@ -26,7 +26,7 @@ public final class Secrets {
 
     private Secrets() {}
 
-    /** Searches these directories with all in them; ends with 1 where a password of the lab stands in a file. */
+    /** Searches the given directories recursively. Exits with 1 if a file contains a password of the lab. */
     public static void main(String[] arguments) throws IOException {
         List<String> found = new ArrayList<>();
         for (String directory : arguments) {
@@ -50,9 +50,9 @@ public final class Secrets {
     }
 
     /**
-     * Looks through what the processes of an arena have written.
+     * Searches the files that an arena's processes have written for passwords.
      *
-     * @throws IllegalStateException where a password stands in it, with the place, and without the password
+     * @throws IllegalStateException if a file contains a password. The message gives the place, but not the password
      */
     static void mustNotBeSaid(Path work) throws IOException {
         SortedSet<String> secrets = ofLab();
@@ -77,7 +77,7 @@ public final class Secrets {
         check(found);
     }
 
-    /** The same of a text. */
+    /** Searches a text for the lab's passwords, and throws if it contains one. */
     static void mustNotBeSaid(String where, String text) {
         check(in(where, text.getBytes(StandardCharsets.UTF_8), ofLab()));
     }

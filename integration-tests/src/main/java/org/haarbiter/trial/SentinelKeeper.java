@@ -39,7 +39,7 @@ final class SentinelKeeper implements Keeper, AutoCloseable {
         leaveToSentinel(arena.databases().servers());
     }
 
-    /** Servers as Sentinel's users have them. */
+    /** Configures servers as Sentinel's users have them. */
     static void leaveToSentinel(List<? extends DatabaseServer> servers) throws IOException {
         for (DatabaseServer server : servers) {
             RedisServer redis = (RedisServer) server;
@@ -52,10 +52,10 @@ final class SentinelKeeper implements Keeper, AutoCloseable {
     }
 
     /**
-     * Starts them and waits until they know everybody.
+     * Starts the Sentinels and waits until they know all servers and each other.
      *
-     * @param primary now
-     * @param downAfterMillis silence after which they take a server for down, in ms
+     * @param primary the current primary
+     * @param downAfterMillis the silence after which the Sentinels count a server as down, in ms
      */
     static SentinelKeeper start(Arena arena, DatabaseServer primary, int downAfterMillis) throws IOException {
         SentinelKeeper keeper = new SentinelKeeper(arena, downAfterMillis);
@@ -107,7 +107,7 @@ final class SentinelKeeper implements Keeper, AutoCloseable {
         }
     }
 
-    /** The primary that all of them name, if it calls itself one. */
+    /** The primary that all Sentinels name, if that server calls itself a primary. */
     private Optional<Endpoint> agreed() {
         List<Endpoint> named =
                 sentinels.stream().map(SentinelKeeper::named).distinct().toList();

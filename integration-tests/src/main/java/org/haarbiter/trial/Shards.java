@@ -39,7 +39,7 @@ final class Shards implements AutoCloseable {
 
     private final List<Shard> shards = new ArrayList<>();
 
-    /** Starts them; they aren't adopted yet. */
+    /** Starts the shards; they aren't adopted yet. */
     Shards(Arena arena, int count, Timing timing) throws IOException {
         for (int i = 1; i <= count; i++) {
             String name = "shard-%03d".formatted(i);
@@ -76,7 +76,7 @@ final class Shards implements AutoCloseable {
         return List.copyOf(shards);
     }
 
-    /** The north is there no more: neither its servers nor its agents say another word. */
+    /** Simulates the loss of the north: its servers and its agents fall silent for good. */
     void loseTheNorth() throws InterruptedException, ExecutionException {
         together(shards, shard -> {
             shard.primary().cut(true);
@@ -86,7 +86,7 @@ final class Shards implements AutoCloseable {
         });
     }
 
-    /** What one thread for each shard comes to, in their order. */
+    /** Runs the work on one thread for each shard, and returns the results in the shards' order. */
     static <T> List<T> together(List<Shard> shards, ForShard<T> work) throws InterruptedException, ExecutionException {
         ExecutorService threads = Executors.newFixedThreadPool(Math.max(STRIKERS, shards.size()));
         try {

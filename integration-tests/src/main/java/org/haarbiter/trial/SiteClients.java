@@ -14,11 +14,11 @@ import org.haarbiter.lab.WriteHistory.Acknowledgement;
 import org.haarbiter.lab.WriteLoad;
 
 /**
- * Clients in each site with clients: one that writes wherever a member takes it, and one that reads by the primary's name. Where
- * commits don't wait for replicas, a second writer does.
+ * The clients in each site that has clients. One writes to any member that takes the write, and one reads by the primary's name. If
+ * commits don't wait for replicas, a second writer waits for them itself.
  */
 final class SiteClients implements AutoCloseable {
-    /** Numbers that a round's clients may use. */
+    /** The count of numbers that a round's clients may use. */
     static final long NUMBERS = 20_000_000;
 
     private static final int CONNECTIONS = 4;
@@ -30,7 +30,7 @@ final class SiteClients implements AutoCloseable {
     private static final String WAITING = ", waiting for a replica";
     private static final int AFTER = 50;
 
-    /** A client that writes, as {@code site} and, where there are several in a site, how it does it. */
+    /** A client that writes. Its name is its {@code site} and, if the site has several writers, its way of writing. */
     private record Writing(String name, Writer writer, WriteLoad load) {}
 
     private final List<Writing> writing = new ArrayList<>();
@@ -38,7 +38,7 @@ final class SiteClients implements AutoCloseable {
 
     private SiteClients() {}
 
-    /** Starts them, all with numbers from {@code first} on. */
+    /** Starts the clients, all with numbers from {@code first} on. */
     static SiteClients start(Arena arena, long first) {
         SiteClients clients = new SiteClients();
         List<DataClient> ways = new ArrayList<>();
@@ -82,26 +82,26 @@ final class SiteClients implements AutoCloseable {
                 .anyMatch(w -> w.name().endsWith(WAITING) && w.writer().wrote(id));
     }
 
-    /** Waits until each has worked for a while. */
+    /** Waits until each writer has worked for a while. */
     void awaitBegun(Duration limit) {
         int before = SECONDS_BEFORE * WRITES_PER_SECOND * Arena.CLIENT_SITES.size() / writing.size();
         loads().forEach(load -> load.awaitAcknowledged(before, limit));
     }
 
-    /** Waits until each has had some more writes acknowledged. */
+    /** Waits until each writer has had some more writes acknowledged. */
     void awaitMore(Duration limit) {
         for (WriteLoad load : loads()) {
             load.awaitAcknowledged(load.history().ids().size() + AFTER, limit);
         }
     }
 
-    /** Whether each has had a write acknowledged that it sent since then. */
+    /** True if each writer has had a write acknowledged that it sent after the given time. */
     boolean workedSince(long nanos) {
         return loads().stream()
                 .allMatch(load -> load.history().acknowledgements().stream().anyMatch(a -> a.sentNanos() - nanos > 0));
     }
 
-    /** What all saw acknowledged. */
+    /** The acknowledgements that all writers saw. */
     List<Acknowledgement> acknowledgements() {
         return loads().stream()
                 .flatMap(load -> load.history().acknowledgements().stream())
@@ -117,7 +117,7 @@ final class SiteClients implements AutoCloseable {
         return silenceMillis(new WriteHistory(acknowledgements()), faultNanos);
     }
 
-    /** The same of the client that had the longest. */
+    /** The longest outage of any single client from the fault on. */
     double longestOutageMillis(long faultNanos) {
         return loads().stream()
                 .mapToDouble(load -> silenceMillis(load.history(), faultNanos))
@@ -138,7 +138,7 @@ final class SiteClients implements AutoCloseable {
         return writing.stream().map(Writing::load).toList();
     }
 
-    /** What they lived with, for the evidence. */
+    /** The failures that the clients met, for the evidence. */
     List<String> failures() {
         List<String> failures = new ArrayList<>();
         writing.forEach(w ->
@@ -147,7 +147,7 @@ final class SiteClients implements AutoCloseable {
         return failures;
     }
 
-    /** Stops them; what they saw stays. */
+    /** Stops the clients; their histories stay. */
     @Override
     public void close() {
         Collection<ReadLoad> readers = reading.values();

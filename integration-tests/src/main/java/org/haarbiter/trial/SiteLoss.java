@@ -20,28 +20,28 @@ import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.settings.Timing;
 import org.jspecify.annotations.Nullable;
 
-/** A whole site is lost, with the leader of the masters and the primaries of many groups in it. */
+/** A trial in which a whole site is lost, with the masters' leader and the primaries of many groups in it. */
 final class SiteLoss {
     private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final long POLL_NANOS = 5_000_000;
     private static final int WRITE_MILLIS = 200;
 
     /**
-     * What it came to, in ms from the loss.
+     * The outcome of the trial, in ms from the loss.
      *
-     * @param written when each group acknowledged a write again, the shards in their order
+     * @param written when each group acknowledged a write again, in the order of the shards
      * @param namesServed when DNS showed the last of the new primaries
-     * @param said what the new leader said of its doubts, and of groups that wait for their turn
+     * @param said the new leader's messages about its doubts, and about groups that wait for their turn
      */
     record Outcome(List<Double> written, double namesServed, List<String> said) {}
 
     private SiteLoss() {}
 
     /**
-     * Builds it all, lets the north be lost, and waits until every group takes writes again.
+     * Builds the arena and the shards, lets the north be lost, and waits until every group takes writes again.
      *
      * @param groups 1 to 250
-     * @param work everything goes there
+     * @param work the directory for all files
      * @param masterSettings further lines of the masters' settings; may be empty
      */
     static Outcome play(int groups, Path work, String profile, String masterSettings)
@@ -73,7 +73,10 @@ final class SiteLoss {
         return group.primary().endsWith("-1");
     }
 
-    /** So many agents that start at once can fall silent for a while: a group that has failed over meanwhile goes back. */
+    /**
+     * Switches a group back to its first member if it has failed over meanwhile. Many agents that start at once can fall silent for a
+     * while.
+     */
     private static void home(Arena arena, String group) throws IOException {
         GroupView view = arena.api().group(group);
         if (view != null && !view.primary().equals(group + "-1")) {
@@ -115,7 +118,7 @@ final class SiteLoss {
         return new Outcome(written.get(), served, told);
     }
 
-    /** A client of each shard writes to whoever takes it. */
+    /** Starts a client for each shard, which writes to any replica that takes the write. */
     private static Future<List<Double>> writesAgain(Shards shards, long lost) {
         FutureTask<List<Double>> task = new FutureTask<>(() -> Shards.together(shards.all(), shard -> {
             while (millisSince(lost) < LIMIT.toMillis()) {

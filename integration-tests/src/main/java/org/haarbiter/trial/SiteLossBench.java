@@ -11,7 +11,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** How long it takes until all groups that lost their primaries with a site, and the masters' leader, take writes again. */
+/** Measures how long it takes until all groups take writes again, after a site with their primaries and the masters' leader is lost. */
 @Command(
         name = "site",
         mixinStandardHelpOptions = true,

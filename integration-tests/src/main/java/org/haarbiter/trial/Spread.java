@@ -4,14 +4,18 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.Arrays;
 import java.util.Locale;
 
-/** What a bench says of one figure that it measured in each run. All in milliseconds. */
+/** The spread of one figure that a bench measured in each run. All values are in milliseconds. */
 record Spread(
         @JsonProperty("min") double min,
         @JsonProperty("median") double median,
         @JsonProperty("p99") double p99,
         @JsonProperty("max") double max) {
 
-    /** @param figures one or more, in any order */
+    /**
+     * Computes the spread of the figures.
+     *
+     * @param figures one or more, in any order
+     */
     static Spread of(double... figures) {
         double[] sorted = figures.clone();
         Arrays.sort(sorted);
@@ -22,7 +26,7 @@ record Spread(
         return new Spread(sorted[0], median, sorted[rank - 1], sorted[sorted.length - 1]);
     }
 
-    /** One line; benches align their figures by giving all their labels the same width. */
+    /** Prints the spread as one line. Benches align their figures by giving all their labels the same width. */
     void print(String label) {
         System.out.printf(
                 Locale.ROOT, "%s min %8.1f  median %8.1f  p99 %8.1f  max %8.1f ms%n", label, min, median, p99, max);

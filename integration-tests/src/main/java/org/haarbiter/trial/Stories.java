@@ -26,7 +26,7 @@ import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.SmallDisk;
 import redis.clients.jedis.Jedis;
 
-/** The stories there are. */
+/** The catalogue of stories. */
 final class Stories {
     private static final Duration LIMIT = Duration.ofSeconds(60);
     private static final int FLAPS = 3;
@@ -48,7 +48,7 @@ final class Stories {
     private static final int DISK_SECONDS = 8;
     private static final int DISK_MEGABYTES = 600;
 
-    /** All, in the order in which they are listed. */
+    /** All stories, in the order in which they are listed. */
     static final List<Story> ALL = List.of(
             Story.of("kill-primary", 2, Stories::killPrimary, s -> SWITCH, "the primary's server is killed"),
             Story.of(
@@ -257,7 +257,10 @@ final class Stories {
                         + ALL.stream().map(Story::name).toList() + ")"));
     }
 
-    /** No jump makes a switch: leases and silence are counted on the monotonic clock. */
+    /**
+     * A story in which the wall clock of the primary's agent jumps. No jump causes a switch: leases and silence are counted on the
+     * monotonic clock.
+     */
     private static Story agentsClock(String name, long jump, String tells) {
         return Story.of(
                 name,
@@ -276,7 +279,10 @@ final class Stories {
                 tells);
     }
 
-    /** Each master gets a clock: which of them leads once all were restarted isn't known before. */
+    /**
+     * A story in which the leader's wall clock jumps. Each master gets a clock, since the leader after all restarts isn't known in
+     * advance.
+     */
     private static Story leadersClock(String name, long jump, String tells) {
         return Story.of(
                 name,
@@ -314,7 +320,7 @@ final class Stories {
         return disk::empty;
     }
 
-    /** A replica gets a disk of its own, then it is made primary. */
+    /** A story of a fault on the primary's disk. A replica gets a disk of its own, and is then made primary. */
     private static Story primarysDisk(String name, DiskAct act, Story.Expectation expectation, String tells) {
         return Story.of(
                         name,
@@ -341,7 +347,10 @@ final class Stories {
         SmallDisk made() throws IOException;
     }
 
-    /** Its agent is down too: it has a file open on the disk, and its own view of what is mounted. */
+    /**
+     * Changes a server's disk while the server is down. The agent is down too: it has a file open on the disk, and its own view of the
+     * mounts.
+     */
     private static SmallDisk whileDown(Arena arena, DatabaseServer server, DiskChange change) throws IOException {
         arena.agent(server.name()).close();
         server.terminate();
@@ -353,7 +362,7 @@ final class Stories {
         return disk;
     }
 
-    /** Gives what was just restarted the time to be missed before it looks. */
+    /** Waits until the group is whole, after a pause in which a process that was just restarted can be missed. */
     private static void awaitWhole(Arena arena) {
         Scene.last(MISSED_MILLIS);
         arena.api().awaitWhole(Arena.GROUP, arena.plan().members(), LIMIT);
@@ -399,7 +408,10 @@ final class Stories {
         };
     }
 
-    /** The copy takes some seconds, since the primary is told to be slow about it. */
+    /**
+     * Prepares a kill of the primary while a replica copies from it. The copy takes some seconds, since the primary is told to slow it
+     * down.
+     */
     private static Story.Stage copyUnderWay(Arena arena, Random random) throws IOException {
         Scene scene = new Scene(arena, random);
         RedisServer primary = (RedisServer) scene.primary();
@@ -433,7 +445,10 @@ final class Stories {
         }
     }
 
-    /** A replica keeps the copy that it was given last; a primary that never was one has nothing on disk without this. */
+    /**
+     * Prepares a restart of the primary from an old snapshot. A replica keeps the last copy that it was given. A primary that never was
+     * a replica has nothing on disk without this step.
+     */
     private static Story.Stage oldSnapshot(Arena arena, Random random) throws IOException {
         RedisServer primary = (RedisServer) new Scene(arena, random).primary();
         try (Jedis root = primary.connect(Account.ROOT)) {

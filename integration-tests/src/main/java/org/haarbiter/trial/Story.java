@@ -8,17 +8,17 @@ import org.haarbiter.lab.DataClient;
 import org.haarbiter.trial.ArenaPlan.Engine;
 
 /**
- * A fault, told as data. Whatever it is, the clients' histories must be faultless, and the group must be whole once it is over.
+ * A fault, told as data. Whatever the fault is, the clients' histories must be faultless, and the group must be whole afterwards.
  *
- * @param name as commands write it
- * @param usual whether it is played when none is asked for by name
- * @param engines whose servers it can befall
- * @param hidesReplica whether a replica that acknowledged writes may be out of reach while another is promoted; then a write that
- *     only it had may be lost where the group isn't lossless
- * @param seconds how long it lasts; 0 where it is over as soon as it is done
- * @param preparation makes it ready
- * @param expectation what the arbiter must do about it
- * @param tells the same for people
+ * @param name the story's name, as commands write it
+ * @param usual true if the story is played when no story is asked for by name
+ * @param engines the engines to which the story applies
+ * @param hidesReplica true if a replica that acknowledged writes may be out of reach while another is promoted. Then a write that
+ *     only this replica had may be lost, unless the group is lossless
+ * @param seconds how long the fault lasts; 0 if it is over as soon as it is done
+ * @param preparation prepares the arena for the fault
+ * @param expectation what the arbiter must do about the fault
+ * @param tells a description of the story for people
  */
 record Story(
         String name,
@@ -38,47 +38,47 @@ record Story(
         engines = Set.copyOf(engines);
     }
 
-    /** One of all engines whose members are single servers: nothing is told yet of what befalls clusters. */
+    /** A story for all engines whose members are single servers. There are no stories for clusters yet. */
     static Story of(String name, int seconds, Preparation preparation, Expectation expectation, String tells) {
         return new Story(name, true, SERVERS, false, seconds, preparation, expectation, tells);
     }
 
-    /** One that needs no preparation. */
+    /** A story that needs no preparation. */
     static Story of(String name, int seconds, Blow blow, Expectation expectation, String tells) {
         return of(name, seconds, (arena, random) -> new Stage(blow, () -> {}), expectation, tells);
     }
 
-    /** The same, played only when it is asked for by name. */
+    /** A copy of this story that is played only when it is asked for by name. */
     Story onlyByName() {
         return new Story(name, false, engines, hidesReplica, seconds, preparation, expectation, tells);
     }
 
-    /** The same, for these engines only. */
+    /** A copy of this story for the given engines only. */
     Story only(Set<Engine> some) {
         return new Story(name, usual, some, hidesReplica, seconds, preparation, expectation, tells);
     }
 
-    /** The same; see {@link #hidesReplica}. */
+    /** A copy of this story that may hide a replica; see {@link #hidesReplica}. */
     Story hidingReplica() {
         return new Story(name, usual, engines, true, seconds, preparation, expectation, tells);
     }
 
-    /** What must become of the group's epoch. */
+    /** The expected effect on the group's epoch. */
     enum Expected {
         /** A new epoch: another primary, or the same one again after it was lost. */
         SWITCH,
         /** No new epoch. */
         NO_SWITCH,
         /**
-         * No new epoch as long as it lasts. An agent that comes back after its lease fences its server until a leader confirms it,
-         * and ends a server that doesn't let itself be fenced in time, as may happen on a busy machine.
+         * No new epoch as long as the fault lasts. An agent that comes back after its lease fences its server until a leader confirms it.
+         * The agent ends a server that can't be fenced in time, as may happen on a busy machine.
          */
         NO_SWITCH_MEANWHILE,
-        /** It depends on chance, or on figures of the machine. */
+        /** Either outcome is allowed: it depends on chance, or on the machine's figures. */
         EITHER
     }
 
-    /** Does it, and hands back what ends it. */
+    /** Strikes the fault, and returns the action that ends it. */
     interface Blow {
         Undo strike(Scene scene) throws IOException, DataClient.Failure;
     }
@@ -88,7 +88,7 @@ record Story(
         void undo() throws IOException;
     }
 
-    /** Makes a whole arena ready for the blow, before there are clients. It is whole again then. */
+    /** Makes a whole arena ready for the blow, before there are clients. The arena is whole again afterwards. */
     interface Preparation {
         Stage ready(Arena arena, Random random) throws IOException;
     }
@@ -101,7 +101,7 @@ record Story(
      */
     record Stage(Blow blow, Undo clear) {}
 
-    /** Looks at the scene before the fault. */
+    /** Derives the expected outcome from the scene before the fault. */
     interface Expectation {
         Expected of(Scene scene);
     }

@@ -11,13 +11,13 @@ import org.haarbiter.lab.Servers;
 final class WallClock {
     private final Path file;
 
-    /** One that goes right as yet. */
+    /** Creates a clock that shows the right time at first. */
     WallClock(Path file) throws IOException {
         this.file = file.toAbsolutePath();
         set(0);
     }
 
-    /** What the process must have in its environment. */
+    /** The environment variables that the process needs for this clock. */
     List<String> environment() {
         return List.of(
                 "LD_PRELOAD=" + Servers.faketime(),
@@ -28,7 +28,7 @@ final class WallClock {
                 "FAKETIME_FORCE_MONOTONIC_FIX=0");
     }
 
-    /** Sets it so many seconds forward, from the right time; back where negative. */
+    /** Sets the clock the given number of seconds ahead of the right time; a negative number sets it back. */
     void set(long seconds) throws IOException {
         // Moved there: the process reads it at any time.
         Path written = file.resolveSibling(file.getFileName() + ".new");

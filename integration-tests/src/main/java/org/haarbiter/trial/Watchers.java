@@ -11,7 +11,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** People who look at a group each second, as the console and {@code hactl watch} do in turn. */
+/** Simulated operators who query a group each second, alternately as the console and as {@code hactl watch} do. */
 final class Watchers implements AutoCloseable {
     private static final Duration LIMIT = Duration.ofSeconds(5);
     private static final List<String> HACTL = List.of("/v1/status");
@@ -25,7 +25,7 @@ final class Watchers implements AutoCloseable {
     private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
     private final AtomicLong answers = new AtomicLong();
 
-    /** They begin one after the other within the first second, each at a master of its own. */
+    /** Starts the watchers one after the other within the first second, each at a master of its own. */
     Watchers(Arena arena, int many) {
         List<String> masters = arena.masterNames();
         for (int i = 0; i < many; i++) {

@@ -92,9 +92,9 @@ public final class MemberMain implements Runnable {
 
     /** How changes reach the copies. */
     enum Way {
-        /** By the settings' {@code stream}, where they have one. */
+        /** Changes go through the settings' {@code stream}, if there is one. */
         settings,
-        /** Within the service's process. */
+        /** Changes reach the copies within the service's process. */
         local
     }
 
@@ -110,7 +110,7 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    /** Reads what is to be damaged. */
+    /** Parses the kind of damage. */
     static final class DamageWord implements CommandLine.ITypeConverter<Damage.Kind> {
         @Override
         public Damage.Kind convert(String value) {
@@ -193,12 +193,16 @@ public final class MemberMain implements Runnable {
                 throws ShardException, CopyException, IOException, InterruptedException;
     }
 
-    /** Nobody waits for these as a client waits for an answer. */
+    /** Runs a command's work with long patience: unlike a request, it has no client waiting for an answer. */
     private int patiently(Work work) throws ShardException, CopyException, IOException, InterruptedException {
         return with(COMMANDS_PATIENCE_MILLIS, work);
     }
 
-    /** @param patienceMillis for a group that gives no answer; that of the settings where it is longer */
+    /**
+     * Runs the work with the shards and copies open.
+     *
+     * @param patienceMillis how long to wait for a group that gives no answer; the settings' patience counts if it is longer
+     */
     private int with(int patienceMillis, Work work)
             throws ShardException, CopyException, IOException, InterruptedException {
         MemberSettings settings = settings();
@@ -312,7 +316,7 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    /** The service, which has the shards, sends a copy every member. */
+    /** Has the service, which has the shards, send every member to a copy. */
     private static void fill(MemberSettings settings, Shards shards, String copy, boolean begins) throws CopyException {
         if (settings.groups().isEmpty()) {
             throw new CopyException(
@@ -361,7 +365,7 @@ public final class MemberMain implements Runnable {
         void of(Shard shard) throws ShardException;
     }
 
-    /** Several at once: each waits for disks most of the time. */
+    /** Runs the task for each shard, several at once: each waits for disks most of the time. */
     private static void withEach(List<Shard> all, Task task) throws ShardException, InterruptedException {
         ExecutorService threads = Executors.newFixedThreadPool(SCHEMAS_AT_ONCE, work -> Threads.daemon("schema", work));
         try {
@@ -486,13 +490,13 @@ public final class MemberMain implements Runnable {
     }
 
     /**
-     * What an audit has found.
+     * The findings of an audit.
      *
-     * @param mended accounts
-     * @param left accounts, as they were
-     * @param stale members in copies
-     * @param staleMended whether these are as they should be now
-     * @param reported what breaks no rule
+     * @param mended the accounts that were mended
+     * @param left the accounts that were left as they were
+     * @param stale the members that are stale in copies
+     * @param staleMended whether the stale members are mended now
+     * @param reported the remarks, which break no rule
      */
     private record Audited(
             List<Finding> mended, List<Finding> left, List<Stale> stale, boolean staleMended, List<Remark> reported) {}

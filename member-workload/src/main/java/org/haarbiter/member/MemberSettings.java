@@ -19,24 +19,24 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code conf/member.yaml} says.
+ * The settings from {@code conf/member.yaml}.
  *
  * @param listen where the service takes requests
- * @param names of the service's hosts, by which clients ask it, beside addresses; in small letters
- * @param dns servers that know the groups' names; empty for those of the system
- * @param credentials of the account on all groups
- * @param ca who issued the certificates of the groups' servers; null where servers aren't verified
+ * @param names the host names by which clients ask the service, beside addresses; in lower case
+ * @param dns the DNS servers that know the groups' names; empty for the system's servers
+ * @param credentials the credentials of the account on all groups
+ * @param ca the authority that issued the certificates of the groups' servers; null if servers aren't verified
  * @param patienceMillis how long a request may wait for a group that fails over
- * @param connections to each group at most; more requests wait for their turn
- * @param groups by their names in this file; empty where only copies are fed
- * @param shards which group and schema has each key
- * @param centre where this service is; empty where there are no caches
- * @param caches by centre; may be empty
+ * @param connections the most connections to each group; more requests wait for their turn
+ * @param groups the groups, by their names in this file; empty if only copies are fed
+ * @param shards the map from each key to its group and schema
+ * @param centre the centre that this service is in; empty if there are no caches
+ * @param caches the caches, by centre; may be empty
  * @param search null where there are no search clusters
  * @param stream null where the service brings changes to the copies itself
  * @param limits how often the service may be asked
- * @param callers by the name that they give
- * @param usual an audit reports what is beyond it
+ * @param callers the callers, by the name that they give
+ * @param usual the thresholds beyond which an audit makes a report
  */
 public record MemberSettings(
         Endpoint listen,
@@ -55,7 +55,7 @@ public record MemberSettings(
         Limits limits,
         Map<String, Caller> callers,
         Usual usual) {
-    /** What the outbox calls the stream. */
+    /** The stream's name in the outbox. */
     public static final String STREAM = "stream";
 
     private static final int MOST_RATE = 1_000_000;
@@ -65,7 +65,7 @@ public record MemberSettings(
     private static final Pattern SCHEMA = Pattern.compile("[A-Za-z0-9_]{1,40}");
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9]([A-Za-z0-9.-]{0,250}[A-Za-z0-9])?\\.?");
 
-    /** The same where the service brings changes to the copies itself. */
+    /** These settings without the stream: the service then brings changes to the copies itself. */
     MemberSettings withoutStream() {
         return new MemberSettings(
                 listen,
@@ -102,15 +102,15 @@ public record MemberSettings(
      * A Redis that the arbiter keeps.
      *
      * @param sentinels where the masters answer clients of Redis Sentinel
-     * @param group as the arbiter calls it
+     * @param group the group's name in the arbiter
      */
     public record Cache(List<Endpoint> sentinels, String group, Credentials credentials) {}
 
     /**
      * An Elasticsearch or OpenSearch cluster, which is fed directly and not by a name that leads elsewhere after a failover.
      *
-     * @param credentials null for one without security
-     * @param ca who may issue its nodes' certificates; null for one without TLS
+     * @param credentials the login; null for a cluster without security
+     * @param ca the authority that may issue the nodes' certificates; null for a cluster without TLS
      */
     public record Cluster(
             List<Endpoint> nodes,
@@ -118,12 +118,12 @@ public record MemberSettings(
             @Nullable Path ca) {}
 
     /**
-     * Members by what they have.
+     * The settings for searching members by their accounts.
      *
-     * @param index that has them, in each cluster
+     * @param index the index that holds the members, in each cluster
      * @param reads the name, kept by the arbiter, of the cluster that is asked
-     * @param shards of the index, when it is made
-     * @param shardsOfANode of these and their replicas on one node, at most; -1 for any number
+     * @param shards the number of shards of the index, when it is made
+     * @param shardsOfANode the most shards and replica shards on one node; -1 for any number
      */
     public record Search(String index, Endpoint reads, Map<String, Cluster> clusters, int shards, int shardsOfANode) {}
 
@@ -131,41 +131,41 @@ public record MemberSettings(
     public record Stream(List<Endpoint> nameServers, String topic) {}
 
     /**
-     * Requests a second.
+     * The rate limits, in requests a second.
      *
-     * @param all of everybody
-     * @param others of all callers that the settings don't name
-     * @param one for the same member or account
+     * @param all the limit for all callers together
+     * @param others the limit for all callers that the settings don't name
+     * @param one the limit for the same member or account
      */
     public record Limits(int all, int others, int one) {}
 
     /**
-     * Who asks.
+     * The settings of one caller.
      *
      * @param rate requests a second
-     * @param search another name than that of everybody; null for none
+     * @param search the caller's own search name, instead of the common one; null for none
      */
     public record Caller(int rate, @Nullable Endpoint search) {}
 
     /**
-     * What honest members do.
+     * The usual behaviour of honest members.
      *
-     * @param accounts of one member, at the most
-     * @param formerMembers that have given one account up within 30 days, at the most
+     * @param accounts the most accounts of one member
+     * @param formerMembers the most members that give up the same account within 30 days
      */
     public record Usual(int accounts, int formerMembers) {}
 
-    /** What people call the cache of a centre. */
+    /** The name of a centre's cache, as people see it. */
     public static String cacheName(String centre) {
         return "cache-" + centre;
     }
 
-    /** What people call a search cluster. */
+    /** The name of a search cluster, as people see it. */
     public static String clusterName(String cluster) {
         return "search-" + cluster;
     }
 
-    /** Who must hear of each change: the stream, or where there is none each copy. */
+    /** The outlets that must hear of each change: the stream, or each copy if there is no stream. */
     public List<String> outlets() {
         if (stream != null) {
             return List.of(STREAM);
@@ -275,7 +275,7 @@ public record MemberSettings(
                 new Usual(audit.intAt("most-accounts", 10, 1, 1_000), audit.intAt("most-former-members", 2, 1, 1_000)));
     }
 
-    /** Groups whose names differ by a number only share the buckets evenly. */
+    /** Reads a series of groups whose names differ only by a number. They share the buckets evenly. */
     private static void series(Section section, List<Shard> buckets, Map<String, Group> groups) {
         int count = section.intAt("count", 1, ShardMap.BUCKETS);
         String writes = section.string("writes", SERIES, "a DNS name with {} in the place of the number");

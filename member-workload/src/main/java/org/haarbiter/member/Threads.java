@@ -4,7 +4,7 @@ package org.haarbiter.member;
 public final class Threads {
     private Threads() {}
 
-    /** One that isn't started yet. */
+    /** Creates a daemon thread that isn't started yet. */
     public static Thread daemon(String name, Runnable task) {
         Thread thread = new Thread(task, name);
         thread.setDaemon(true);

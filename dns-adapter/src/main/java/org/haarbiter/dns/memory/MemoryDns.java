@@ -19,13 +19,13 @@ public final class MemoryDns implements DnsProvider {
 
     /** How the zone answers. */
     public enum Manner {
-        /** As it should. */
+        /** The zone answers normally. */
         ANSWERS,
-        /** Not at all; nothing changes. */
+        /** The zone doesn't answer; nothing changes. */
         UNREACHABLE,
-        /** It takes no update, but can be read. */
+        /** The zone refuses updates, but can be read. */
         REFUSES,
-        /** It applies updates, and their answers get lost. */
+        /** The zone applies updates, but their answers get lost. */
         LOSES_ANSWERS
     }
 
@@ -45,7 +45,7 @@ public final class MemoryDns implements DnsProvider {
         return "memory " + zone;
     }
 
-    /** From now on the zone answers so. */
+    /** Sets how the zone answers from now on. */
     public synchronized void behave(Manner manner) {
         this.manner = manner;
     }

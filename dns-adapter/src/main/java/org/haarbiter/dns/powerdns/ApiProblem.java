@@ -1,16 +1,16 @@
 package org.haarbiter.dns.powerdns;
 
-/** Why a request had no good end, as a sentence for an operator. */
+/** The failure of a request, as a sentence for an operator. */
 final class ApiProblem extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** What is known of the request. */
+    /** The known fate of the request. */
     enum Kind {
-        /** It wasn't sent, or it was answered with a refusal that concerns every request alike. */
+        /** The request wasn't sent, or got a refusal that concerns every request alike. */
         REFUSED,
-        /** What it holds was refused. */
+        /** The request's content was refused. */
         REFUSED_CONTENT,
-        /** It may have been done, or be done yet. */
+        /** The request may have been carried out, or may be yet. */
         UNKNOWN
     }
 

@@ -33,7 +33,7 @@ final class PowerDnsApi {
     private static final int MOST_BYTES = 64 << 20;
     private static final int QUOTED = 300;
 
-    /** Above this many, one answer with the whole zone is less work than one answer a name. */
+    /** The most names that are fetched singly. Above this, one answer with the whole zone is less work than one answer a name. */
     private static final int MOST_NAMES = 12;
 
     private final PowerDnsApiSettings settings;
@@ -42,7 +42,7 @@ final class PowerDnsApi {
     private final ReentrantLock patching = new ReentrantLock();
 
     /**
-     * Asks nothing yet.
+     * Creates the client; sends no request yet.
      *
      * @throws org.haarbiter.settings.SettingsException where the certificates can't be used
      */
@@ -61,12 +61,12 @@ final class PowerDnsApi {
         return URLEncoder.encode(text, StandardCharsets.UTF_8);
     }
 
-    /** What is said of the zone itself: {@code kind}, {@code soa_edit_api} and others, without its records. */
+    /** The zone's own properties: {@code kind}, {@code soa_edit_api} and others, without its records. */
     JsonNode zone(long deadlineNanos) throws ApiProblem {
         return await(send("GET", path + "?rrsets=false", ""), "GET of zone " + settings.zone(), deadlineNanos);
     }
 
-    /** Answers that together hold all record sets of these names, each as {@link #zone} with {@code rrsets}. */
+    /** Fetches all record sets of these names, in one or more answers. Each answer is like that of {@link #zone}, with {@code rrsets}. */
     List<JsonNode> records(Set<Name> names, long deadlineNanos) throws ApiProblem {
         List<CompletableFuture<HttpResponse<byte[]>>> sent = new ArrayList<>();
         if (names.size() > MOST_NAMES) {
@@ -83,7 +83,10 @@ final class PowerDnsApi {
         return answers;
     }
 
-    /** Changes record sets, all of them or none. One at a time: with SQLite, two lock each other out and are answered 500. */
+    /**
+     * Changes record sets, all of them or none. Only one change runs at a time: with SQLite, two changes lock each other out and get
+     * status 500.
+     */
     void patch(JsonNode change, long deadlineNanos) throws ApiProblem {
         try {
             if (!patching.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {

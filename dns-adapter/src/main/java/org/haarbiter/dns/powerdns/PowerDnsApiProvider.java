@@ -37,8 +37,8 @@ import org.xbill.DNS.Tokenizer;
 import org.xbill.DNS.Type;
 
 /**
- * A zone of PowerDNS, by its HTTP API; see the package for what the API can't promise. A group's record sets change together or not at
- * all. The read-back asks DNS servers, not the API: what counts is what resolvers get.
+ * A zone of PowerDNS, changed by its HTTP API; see the package for the API's limits. A group's record sets change together or not
+ * at all. The read-back asks DNS servers, not the API, since only the answers to resolvers count.
  *
  * <p>Thread-safe. Calls block the caller for at most their limit.
  */
@@ -53,13 +53,13 @@ public final class PowerDnsApiProvider implements DnsProvider {
     private final PowerDnsApi api;
     private final AuthoritativeServers servers;
 
-    /** The zone has changed, and the secondaries couldn't be told. */
+    /** True if the zone has changed, and the secondaries couldn't be told. */
     private final AtomicBoolean notifyDue = new AtomicBoolean();
 
     private volatile boolean closed;
 
     /**
-     * Asks nobody yet.
+     * Creates the provider; sends no request yet.
      *
      * @throws org.haarbiter.settings.SettingsException where the certificates can't be used
      */
@@ -84,7 +84,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return publish(List.of(wanted), limit).get(0);
     }
 
-    /** What the API says of some names. */
+    /** The records that the API reports for some names. */
     private record Standing(Map<RecordSet, List<Record>> records, boolean secondaries) {
         Reading reading(ZoneRecords wanted) {
             return Reading.of(wanted, set -> {
@@ -98,7 +98,8 @@ public final class PowerDnsApiProvider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>An epoch that is newer when it is looked at stops a group; one that is written between that look and the change doesn't.
+     * <p>A newer epoch stops a group only if the read before the change sees it. An epoch written between that read and the change
+     * doesn't.
      */
     @Override
     public List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
@@ -129,7 +130,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return parts.stream().map(Part::outcome).toList();
     }
 
-    /** One group on its way. */
+    /** The state of one group while it is published. */
     private static final class Part {
         final WantedNames wanted;
         final @Nullable ZoneRecords records;
@@ -248,7 +249,10 @@ public final class PowerDnsApiProvider implements DnsProvider {
         }
     }
 
-    /** All in one request. Where it is refused, halves go on their own, so that one group holds up no other. */
+    /**
+     * Replaces the records of all groups in one request. If the request is refused, each half is sent separately, so that one group
+     * holds up no other.
+     */
     private void replace(List<Part> parts, boolean secondaries, long deadline) {
         if (parts.isEmpty()) {
             return;
@@ -331,7 +335,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return servers.readBack(wanted, limit, (server, epochName, held) -> {});
     }
 
-    /** Whether the API answers to this key for this zone, and what in the zone's settings keeps changes from being seen. */
+    /** Checks that the API accepts this key for this zone, and reports zone settings that keep changes from being seen. */
     @Override
     public List<String> warnings(WantedNames wanted, Duration limit) {
         if (closed) {
@@ -362,7 +366,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return warnings;
     }
 
-    /** The zone stays as it is. */
+    /** Closes the provider; the zone stays as it is. */
     @Override
     public void close() {
         closed = true;

@@ -11,13 +11,15 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A zone of PowerDNS.
+ * The settings for a zone of PowerDNS.
  *
  * @param zone the zone, e.g. {@code db.example.}; a missing final dot is added
  * @param server the API's address, that of {@code webserver-address} and {@code webserver-port}
- * @param serverId as in the API's paths; {@code localhost} of a PowerDNS, another of a program that stands for several
- * @param ca certificates, PEM, of who may issue that of a proxy in front of the API, which must name the address; null for HTTP
- * @param apiKey of PowerDNS' setting {@code api-key}
+ * @param serverId the server's id in the API's paths; {@code localhost} for PowerDNS itself, another id for a program that stands
+ *     for several servers
+ * @param ca the authorities (PEM) that may issue the certificate of a proxy in front of the API. That certificate must name the
+ *     address; null for HTTP
+ * @param apiKey the value of PowerDNS' setting {@code api-key}
  * @param authoritativeServers every server that clients' resolvers may ask, by address; a switch is done when all of them show it
  */
 public record PowerDnsApiSettings(
@@ -29,7 +31,7 @@ public record PowerDnsApiSettings(
         List<Endpoint> authoritativeServers)
         implements DnsSettings {
 
-    /** What a PowerDNS calls itself. */
+    /** The server id that PowerDNS gives itself. */
     public static final String DEFAULT_SERVER_ID = "localhost";
 
     private static final Pattern SERVER_ID = Pattern.compile("[A-Za-z0-9._-]{1,100}");
@@ -64,7 +66,7 @@ public record PowerDnsApiSettings(
         return new PowerDnsApiProvider(this);
     }
 
-    /** Without the key. */
+    /** The settings as text, without the key. */
     @Override
     public String toString() {
         return "zone " + zone + " of " + serverId + " at " + (ca == null ? "http://" : "https://") + server

@@ -3,12 +3,13 @@ package org.haarbiter.dns.rfc2136;
 import org.xbill.DNS.Message;
 
 /**
- * How large an update of several groups may be. As large as DNS allows at first; where one isn't answered in time, as by a server that
- * writes each record into a database, the next ones are smaller, until some are taken again. Thread-safe.
+ * The size limit for an update of several groups. At first it is as large as DNS allows. If an update isn't answered in time, the
+ * next updates are smaller, until some are accepted again. That happens with a server that writes each record into a database.
+ * Thread-safe.
  */
 final class MessageSize {
 
-    /** Header, zone and signature, with the longest names that they can have. */
+    /** The size of header, zone and signature, with the longest names that they can have. */
     private static final int WITHOUT_RECORDS_BYTES = 1_024;
 
     private static final int MOST_BYTES = Message.MAXLENGTH - WITHOUT_RECORDS_BYTES;
@@ -16,7 +17,7 @@ final class MessageSize {
 
     private int bytes = MOST_BYTES;
 
-    /** The most that the records of one message may take. */
+    /** The most bytes that the records of one message may take. */
     synchronized int bytes() {
         return bytes;
     }

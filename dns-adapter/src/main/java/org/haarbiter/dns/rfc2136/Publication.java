@@ -25,19 +25,19 @@ import org.xbill.DNS.TSIG;
 import org.xbill.DNS.Update;
 
 /**
- * Brings some groups' names into the zone, in rounds: look at what isn't known, send what is left in as few messages as can be, judge
- * the replies. A message that holds several groups is applied whole or not at all. Where one group's epoch makes it fail, the look of
- * the next round tells which; where the server refuses it and doesn't say for which group, it is halved until the culprit stands alone.
- * For one thread, once.
+ * Brings some groups' names into the zone, in rounds. Each round reads the unknown epochs, sends the remaining groups in as few
+ * messages as possible, and judges the replies. A message with several groups is applied whole or not at all. If one group's epoch
+ * makes it fail, the next round's read tells which group. If the server refuses it without naming the group, the message is halved
+ * until that group is alone. For one thread, once.
  */
 final class Publication {
 
-    /** Each lost race means that another won; and a message of 65,535 bytes is halved ten times at most. */
+    /** The limit on rounds. Each lost race means that another writer won, and a message of 65,535 bytes is halved ten times at most. */
     private static final int MOST_ROUNDS = 16;
 
     private static final long LEAST_TRY_NANOS = 100_000_000L;
 
-    /** One group on its way. */
+    /** The state of one group while it is published. */
     private static final class Part {
         final WantedNames wanted;
         final @Nullable ZoneRecords records;
@@ -45,10 +45,10 @@ final class Publication {
         @Nullable
         Held held;
 
-        /** How many groups its message may hold. */
+        /** The most groups that this group's message may hold. */
         int mostTogether = Integer.MAX_VALUE;
 
-        /** What to say of an update of ours that may yet be applied. */
+        /** The outcome to report for an update of ours that may yet be applied. */
         @Nullable
         PublishOutcome open;
 
@@ -88,9 +88,9 @@ final class Publication {
     private final List<Part> parts = new ArrayList<>();
 
     /**
-     * Knows nothing of the zone yet but what is remembered.
+     * Creates a publication that knows only the remembered state of the zone.
      *
-     * @param lastHeld what the zone was last seen to hold; kept up to date
+     * @param lastHeld the zone's state as it was last seen; kept up to date
      */
     Publication(
             Rfc2136Settings settings,
@@ -111,7 +111,7 @@ final class Publication {
         this.deadline = started + limit.toNanos();
     }
 
-    /** One outcome a group, in their order. */
+    /** Publishes the groups, and returns one outcome a group, in their order. */
     List<PublishOutcome> run(List<WantedNames> all) {
         for (WantedNames wanted : all) {
             try {
@@ -138,7 +138,10 @@ final class Publication {
         return parts.stream().map(this::outcome).toList();
     }
 
-    /** Nobody is refused on a memory: a person may have reset the zone. */
+    /**
+     * Reads the zone for the groups whose state is unsure. No group is refused because of a remembered epoch: an operator may have
+     * reset the zone.
+     */
     private void look() {
         List<Part> unsure = new ArrayList<>();
         for (Part part : parts) {
@@ -188,7 +191,7 @@ final class Publication {
         return answers.outcome(reply);
     }
 
-    /** What is left, in messages that are small enough, in order. */
+    /** The remaining groups, in order, split into messages that are small enough. */
     private List<List<Part>> messages() {
         List<List<Part>> messages = new ArrayList<>();
         List<Part> message = new ArrayList<>();
@@ -241,7 +244,7 @@ final class Publication {
         }
     }
 
-    /** A third for each try, so that one lost datagram leaves time for a look and another. */
+    /** The deadline of one try: a third of the limit. So one lost datagram leaves time for a read and another try. */
     private long tryUntil() {
         long now = System.nanoTime();
         return Math.min(deadline - now, Math.max(limit.toNanos() / 3, LEAST_TRY_NANOS)) + now;

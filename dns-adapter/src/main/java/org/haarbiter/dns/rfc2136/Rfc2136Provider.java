@@ -34,15 +34,15 @@ import org.xbill.DNS.Type;
 import org.xbill.DNS.Update;
 
 /**
- * A zone that takes signed dynamic updates. Each update is a compare-and-set on the TXT record that holds the group's epoch:
- * it is applied whole, or, where somebody else wrote in between, not at all. An update whose answer is lost may be applied
- * later (TSIG lets it in for 300 s); then its prerequisite fails unless nothing has changed since.
+ * A zone that takes signed dynamic updates. Each update is a compare-and-set on the TXT record that holds the group's epoch. It is
+ * applied whole, or not at all if another writer came in between. An update whose answer is lost may be applied later (TSIG lets
+ * it in for 300 s). Its prerequisite then fails, unless nothing has changed since.
  *
  * <p>Thread-safe. Calls block the caller for at most their limit.
  */
 public final class Rfc2136Provider implements DnsProvider {
 
-    /** No number, so never written by us: a condition that can't hold. */
+    /** A condition that can't hold: its epoch text isn't a number, so we never write it. */
     private static final Held NEVER_HELD = new Held("trial", 0, Set.of());
 
     private static final int WARM_UP_ROUNDS = 20;
@@ -53,7 +53,7 @@ public final class Rfc2136Provider implements DnsProvider {
     private final TSIG key;
     private final UpdateAnswer answers;
 
-    /** What the zone was last seen to hold, by epoch name: a hint that saves the read. The server checks it. */
+    /** The zone's state as it was last seen, by epoch name. It is a hint that saves the read; the server checks it. */
     private final ConcurrentHashMap<Name, Held> lastHeld = new ConcurrentHashMap<>();
 
     private final MessageSize messageSize = new MessageSize();
@@ -107,8 +107,8 @@ public final class Rfc2136Provider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>They go in as few messages as can be, each applied whole or not at all: DNS allows 65,535 bytes, which is some 280 groups of two
-     * short names. Several messages follow each other on one connection without a wait.
+     * <p>The groups go in as few messages as possible, each applied whole or not at all. DNS allows 65,535 bytes, which is some 280
+     * groups of two short names. Several messages follow each other on one connection without a wait.
      */
     @Override
     public List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
@@ -145,10 +145,10 @@ public final class Rfc2136Provider implements DnsProvider {
     }
 
     /**
-     * What stands in the way of publishing these names, and what a read-back can't show of the zone, as sentences; empty where
-     * all is well. For start-up and the regular check of served names. It sends the update with a condition that never holds,
-     * so key, clock and zone are tried without changing anything, and with BIND the policy too (other servers may look at
-     * theirs only when the condition holds).
+     * Obstacles to publishing these names, and zone problems that a read-back can't show, as sentences; empty if all is well. For
+     * start-up and the regular check of served names. The method sends the update with a condition that never holds, which tests key,
+     * clock and zone without changing anything. With BIND it tests the policy too; other servers may check theirs only when the
+     * condition holds.
      */
     @Override
     public List<String> warnings(WantedNames wanted, Duration limit) {
@@ -197,7 +197,7 @@ public final class Rfc2136Provider implements DnsProvider {
                 .get(0);
     }
 
-    /** Takes the first update's way, so that its classes, the HMAC and the sockets are ready. Changes nothing anywhere. */
+    /** Runs the code path of an update, so that its classes, the HMAC and the sockets are ready. Changes nothing anywhere. */
     private void warmUp() {
         WantedNames example = new WantedNames(
                 "warm-up",
@@ -214,7 +214,7 @@ public final class Rfc2136Provider implements DnsProvider {
         }
     }
 
-    /** The warming-up that the constructor started has ended, whether or not the server answered. */
+    /** True once the warm-up that the constructor started has ended, whether or not the server answered. */
     boolean isWarm() {
         return warmUp.isDone();
     }

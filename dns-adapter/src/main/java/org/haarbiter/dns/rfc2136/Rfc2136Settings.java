@@ -32,7 +32,7 @@ public record Rfc2136Settings(
         int epochTtlSeconds)
         implements DnsSettings {
 
-    /** What is offered when nothing else is asked for. */
+    /** The algorithm that is used if no other is asked for. */
     public static final String DEFAULT_ALGORITHM = "hmac-sha256";
 
     private static final List<String> ALGORITHMS =
@@ -81,7 +81,7 @@ public record Rfc2136Settings(
         return new Rfc2136Provider(this);
     }
 
-    /** Without the secret. */
+    /** The settings as text, without the secret. */
     @Override
     public String toString() {
         return "zone " + zone + " updated at " + updateServer + " with key " + keyName + " (" + algorithm

@@ -12,7 +12,7 @@ import org.xbill.DNS.Message;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.TSIGRecord;
 
-/** What a server's reply to a signed message means, and what an operator should do about it. */
+/** Interprets a server's reply to a signed message, and says what an operator should do about it. */
 final class UpdateAnswer {
 
     private final Rfc2136Settings settings;
@@ -23,7 +23,7 @@ final class UpdateAnswer {
         this.clock = clock;
     }
 
-    /** The codes that say "the prerequisite doesn't hold": the only ones that tell of another writer. */
+    /** True if the reply's code says "the prerequisite doesn't hold". Only these codes indicate another writer. */
     static boolean isPrerequisiteFailure(Reply reply) {
         Message message = reply.message();
         if (reply.kind() != Reply.Kind.ANSWERED || message == null) {
@@ -40,7 +40,7 @@ final class UpdateAnswer {
                 && message.getHeader().getRcode() == Rcode.NOERROR;
     }
 
-    /** True where the update may yet be applied, or may have been: only a look at the zone can tell. */
+    /** True if the update may yet be applied, or may have been: only a read of the zone can tell. */
     static boolean isOpen(Reply reply) {
         Message message = reply.message();
         return switch (reply.kind()) {
@@ -59,8 +59,8 @@ final class UpdateAnswer {
     }
 
     /**
-     * True where a refusal of several groups in one message may be due to the records of one of them: a name that the key may not
-     * change, a CNAME beside it. Trouble with the key or the zone concerns all alike.
+     * True if the refusal of a message with several groups may be due to one group's records. Examples are a name that the key may not
+     * change, or a CNAME beside it. Trouble with the key or the zone concerns all groups alike.
      */
     boolean mayConcernOneGroup(Reply reply) {
         Message message = reply.message();
@@ -151,7 +151,7 @@ final class UpdateAnswer {
         };
     }
 
-    /** The server's clock against ours; RFC 8945 5.2.3 puts its time, 48 bits of seconds, into the refusal. */
+    /** The offset of the server's clock from ours. RFC 8945 5.2.3 puts the server's time, 48 bits of seconds, into the refusal. */
     private String offset(@Nullable TSIGRecord signature) {
         byte[] other = signature == null ? null : signature.getOther();
         if (other == null || other.length != 6) {
@@ -166,7 +166,7 @@ final class UpdateAnswer {
         return Math.abs(ahead) + " s " + (ahead >= 0 ? "ahead of" : "behind") + " this machine's";
     }
 
-    /** Of what a server refuses without a signature, it doesn't tell which part of the key is wrong. */
+    /** The advice to check every part of the key. An unsigned refusal doesn't tell which part is wrong. */
     private String checkKey() {
         return "check key name " + settings.keyName() + ", its secret and algorithm (" + settings.algorithm()
                 + "), the clocks of both machines";

@@ -5,30 +5,34 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records as they go into a response, each with a pointer to the question's name for its owner; whoever answers for another
- * owner puts another pointer there. Immutable, though arrays aren't copied; any thread.
+ * Records encoded for a response. Each record's owner is a pointer to the question's name; to answer for another owner, the
+ * responder replaces the pointer. Immutable, though arrays aren't copied; any thread.
  */
 final class Answer {
 
     /** A pointer to the first byte behind the header, where the question's name begins. */
     static final int QUESTION_POINTER = 0xc00c;
 
-    /** Where in a record its data begins: behind owner, type, class, TTL and length. */
+    /** The offset of a record's data: behind owner, type, class, TTL and length. */
     static final int DATA_OFFSET = 12;
 
     final byte[] bytes;
     final int count;
-    /** Where in {@link #bytes} the record begins that stands first, one response after the other, round and round. */
+    /** The offset in {@link #bytes} of the record that comes first, for each response in turn, cyclically. */
     final int[] firsts;
-    /** Of a CNAME, the name it leads to. */
+    /** The target name, if the record is a CNAME. */
     final byte @Nullable [] target;
 
-    /** Records that stand first equally often. */
+    /** Creates an answer whose records come first equally often. */
     Answer(int type, int ttlSeconds, List<byte[]> data, byte @Nullable [] target) {
         this(type, ttlSeconds, data, Collections.nCopies(data.size(), 1), target);
     }
 
-    /** @param shares for each record, how often it stands first, beside the others; 1 or more */
+    /**
+     * Creates an answer with weighted records.
+     *
+     * @param shares for each record, how often it comes first, relative to the others; 1 or more
+     */
     Answer(int type, int ttlSeconds, List<byte[]> data, List<Integer> shares, byte @Nullable [] target) {
         int length = 0;
         for (byte[] one : data) {

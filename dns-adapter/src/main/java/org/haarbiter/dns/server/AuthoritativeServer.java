@@ -46,15 +46,15 @@ import org.slf4j.LoggerFactory;
 import org.xbill.DNS.Address;
 
 /**
- * Answers for its zones with authority, over UDP and TCP. It knows only what {@link #serve} was given, and says SERVFAIL for a zone
- * until then, and while {@link #notCaughtUp} holds. A serial number that isn't newer never replaces what is served. Threads: all
- * methods but {@link #start} and {@link #close}, which are for one, may be called by any.
+ * An authoritative DNS server, over UDP and TCP. It knows only the contents that {@link #serve} was given. It answers SERVFAIL for
+ * a zone until then, and while {@link #notCaughtUp} holds. A serial number that isn't newer never replaces the served contents.
+ * Threads: {@link #start} and {@link #close} are for one thread; any thread may call the other methods.
  */
 public final class AuthoritativeServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuthoritativeServer.class);
 
     private static final int BACKLOG = 1_024;
-    /** Received at one go, where the kernel can: a batch costs one call. */
+    /** The number of datagrams received at once, if the kernel supports that: a batch costs one call. */
     private static final int DATAGRAMS_AT_ONCE = 64;
 
     private static final int BATCHES_AT_ONCE = 16;
@@ -85,13 +85,13 @@ public final class AuthoritativeServer implements AutoCloseable {
     private final Map<InetAddress, Integer> connectionsByClient = new ConcurrentHashMap<>();
     private volatile Catalog catalog;
 
-    /** Guarded by this, as is the next. */
+    /** True once the server has started. This field and the next are guarded by this. */
     private boolean started;
 
     private boolean answers = true;
 
     /**
-     * Doesn't open anything yet.
+     * Creates the server; opens nothing yet.
      *
      * @param stateAge asked for each query of {@link ZoneContents#STATE_NAME}, by any thread; must not wait and must not throw
      */
@@ -257,7 +257,7 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     /**
-     * Answers from these contents from now on, unless what is served is as new; secondaries are told.
+     * Serves these contents from now on, unless the served contents are at least as new; secondaries are notified.
      *
      * @throws IllegalArgumentException where the zone or one of its regions isn't in the settings
      */
@@ -296,9 +296,9 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     /**
-     * Nothing is answered from now on but SERVFAIL, with the reason.
+     * Answers only SERVFAIL from now on, with the reason.
      *
-     * @param sentence for whoever asks, not empty; 200 letters of it are sent
+     * @param sentence the reason for clients, not empty; 200 letters of it are sent
      */
     public synchronized void notCaughtUp(String sentence) {
         if (sentence.isBlank()) {
@@ -308,7 +308,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         catalog = catalog.notCaughtUp(sentence.substring(0, Math.min(MAX_SENTENCE_LETTERS, sentence.length())));
     }
 
-    /** Answers again, from what was served last; secondaries are told, since they may have asked in vain. */
+    /** Answers again, from the contents that were served last. Secondaries are notified, since they may have asked in vain. */
     public synchronized void caughtUp() {
         catalog = catalog.notCaughtUp("");
         answers = true;
@@ -354,7 +354,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         return serials;
     }
 
-    /** What is known of each secondary of each zone. */
+    /** The known state of each secondary of each zone. */
     public List<SecondaryState> secondaries() {
         return notifier.states();
     }
@@ -364,7 +364,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         return connections.get();
     }
 
-    /** What is wrong with the regions file, so that an older one is in force; empty where nothing is. */
+    /** The problem with the regions file that keeps an older version in force; empty if there is none. */
     public String regionsTrouble() {
         return regionsFile == null ? "" : regionsFile.trouble();
     }
@@ -381,7 +381,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         side.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     }
 
-    /** What all connections of one thread share: only one of them is at work at a time. */
+    /** The objects that all connections of one thread share: only one connection is at work at a time. */
     private static final class PerThread {
         final Responder responder;
         final byte[] response = new byte[Responder.MAX_BYTES];

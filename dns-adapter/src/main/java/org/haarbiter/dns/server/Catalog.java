@@ -6,20 +6,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that queries are answered from, at one moment. Immutable; any thread.
+ * All data that queries are answered from, at one moment. Immutable; any thread.
  *
- * @param zones the longest names first, so that the first that fits is the closest
+ * @param zones the zones, longest names first, so that the first match is the closest
  * @param regions which addresses are in which region
  * @param notCaughtUp why this server doesn't answer, as a sentence; empty where it does
  */
 record Catalog(List<Zone> zones, RegionTable regions, String notCaughtUp) {
 
-    /** A zone that is this server's to answer for, whether it knows it yet or not. */
+    /** A zone that this server is responsible for, whether or not it has the contents yet. */
     static final class Zone {
         final String name;
         final byte[] origin;
         final int hash;
-        /** Null until it is served for the first time. */
+        /** The zone's encoded contents; null until the zone is served for the first time. */
         final @Nullable ZoneSnapshot snapshot;
 
         Zone(String name, @Nullable ZoneSnapshot snapshot) {

@@ -1,8 +1,8 @@
 package org.haarbiter.dns.server;
 
 /**
- * Server cookies in the form that all servers of one secret understand (RFC 9018): they prove that a client receives what
- * is sent to its address. Immutable; any thread.
+ * Server cookies in the form that all servers with the same secret understand (RFC 9018). They prove that a client receives the
+ * packets sent to its address. Immutable; any thread.
  */
 final class Cookies {
 
@@ -18,7 +18,11 @@ final class Cookies {
     private final long key0;
     private final long key1;
 
-    /** @param secret of 16 bytes */
+    /**
+     * Creates the cookie maker.
+     *
+     * @param secret the secret, 16 bytes
+     */
     Cookies(byte[] secret) {
         if (secret.length != SECRET_BYTES) {
             throw new IllegalArgumentException("cookie secret: " + secret.length + " bytes (must be 16)");
@@ -30,8 +34,8 @@ final class Cookies {
     /**
      * Writes the server cookie for a client cookie.
      *
-     * @param cookie where the 8 bytes of the client cookie stand, with room for 16 more behind them
-     * @param seconds since 1970
+     * @param cookie the array with the 8 bytes of the client cookie, and room for 16 more behind them
+     * @param seconds the time in seconds since 1970
      */
     void write(byte[] cookie, int at, long high, long low, long seconds) {
         cookie[at + 8] = VERSION;
@@ -61,12 +65,12 @@ final class Cookies {
         return age(cookie, at, seconds) <= RENEW_AGE_SECONDS;
     }
 
-    /** On the circle of 2^32 seconds, RFC 9018 4.3. */
+    /** The cookie's age, computed modulo 2^32 seconds (RFC 9018 4.3). */
     private static int age(byte[] cookie, int at, long seconds) {
         return (int) seconds - Wire.getInt(cookie, at + 12);
     }
 
-    /** Over client cookie, version, reserved bytes, time stamp and the client's address. */
+    /** The hash over client cookie, version, reserved bytes, time stamp and the client's address. */
     private long hash(byte[] cookie, int at, long high, long low) {
         SipHash hash = new SipHash(key0, key1);
         hash.word(littleLong(cookie, at));

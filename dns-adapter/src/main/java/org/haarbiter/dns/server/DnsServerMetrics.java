@@ -6,7 +6,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.LongAdder;
 
-/** What the server counts, all since its start. Any thread. */
+/** The server's counters, all since its start. Any thread. */
 public final class DnsServerMetrics {
 
     private static final int RCODES = 24;
@@ -38,7 +38,7 @@ public final class DnsServerMetrics {
 
     final LongAdder udpQueries = new LongAdder();
     final LongAdder tcpQueries = new LongAdder();
-    /** What can't be answered: no header, or a response itself. */
+    /** The packets that can't be answered: they have no header, or are responses themselves. */
     final LongAdder unanswerable = new LongAdder();
 
     final LongAdder malformed = new LongAdder();
@@ -58,7 +58,7 @@ public final class DnsServerMetrics {
     final LongAdder defects = new LongAdder();
     private final LongAdder[] byRcode = new LongAdder[RCODES];
 
-    /** All zero. */
+    /** Creates the counters, all zero. */
     public DnsServerMetrics() {
         for (int i = 0; i < RCODES; i++) {
             byRcode[i] = new LongAdder();

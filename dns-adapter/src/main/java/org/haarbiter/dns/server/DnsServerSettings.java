@@ -21,20 +21,20 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 
 /**
- * What the authoritative server is told.
+ * The settings of the authoritative server.
  *
- * @param listen where it answers, UDP and TCP; addresses of this machine, none of them "any": a machine with several
- *     addresses would answer from another one than was asked
- * @param threads that answer queries, 1 to 64
- * @param serverId what it says of itself where a client asks (NSID, {@code id.server}); empty for nothing
- * @param zones that are its to answer for, by name in small letters with a final dot
- * @param keys by name
+ * @param listen the addresses to answer at, by UDP and TCP. They must be addresses of this machine, and none may be "any": a
+ *     machine with several addresses would answer from another address than was asked
+ * @param threads the number of threads that answer queries, 1 to 64
+ * @param serverId the identity that the server tells a client on request (NSID, {@code id.server}); empty for none
+ * @param zones the zones that the server answers for, by name in lower case with a final dot
+ * @param keys the signing keys, by name
  * @param rateLimit how many responses go out by UDP
- * @param maxConnections by TCP, 1 to 100,000
- * @param maxConnectionsPerClient by TCP from one address, 1 to {@code maxConnections}
- * @param idleMillis after which a TCP connection without a query is closed, 100 to 600,000
- * @param cookieSecret 16 bytes as 32 hexadecimal digits, the same for all servers of one address; empty for one by chance
- * @param regions those that answers may differ by
+ * @param maxConnections the most TCP connections, 1 to 100,000
+ * @param maxConnectionsPerClient the most TCP connections from one address, 1 to {@code maxConnections}
+ * @param idleMillis the time after which a TCP connection without a query is closed, 100 to 600,000
+ * @param cookieSecret 16 bytes as 32 hexadecimal digits, the same for all servers of one address; empty for a random secret
+ * @param regions the regions that answers may differ by
  * @param regionsFile lines of {@code NETWORK REGION}; null where no answers differ by region
  * @param clientSubnetFrom resolvers that are believed when they tell their client's network
  */
@@ -59,15 +59,15 @@ public record DnsServerSettings(
     private static final Pattern NETWORK = Pattern.compile("[0-9A-Fa-f:.]+(/[0-9]{1,3})?");
     private static final String NETWORK_EXPECTED = "a network, such as 10.1.0.0/16 or fd00:1::/32";
 
-    /** Everybody. */
+    /** The networks that cover all addresses. */
     public static final List<Network> EVERYBODY = List.of(Network.parse("0.0.0.0/0"), Network.parse("::/0"));
 
     /**
-     * One zone.
+     * The settings of one zone.
      *
-     * @param transferKeys whoever signs with one of these may copy the zone
-     * @param transferNetworks whoever asks from there may copy it without a signature
-     * @param secondaries told of each change
+     * @param transferKeys the keys whose signature allows a client to copy the zone
+     * @param transferNetworks the networks whose clients may copy the zone without a signature
+     * @param secondaries the servers that are notified of each change
      */
     public record Zone(List<String> transferKeys, List<Network> transferNetworks, List<Secondary> secondaries) {
         /** Copies the lists. */
@@ -77,17 +77,17 @@ public record DnsServerSettings(
             secondaries = List.copyOf(secondaries);
         }
 
-        /** One that nobody may copy. */
+        /** The settings of a zone that nobody may copy. */
         public static Zone closed() {
             return new Zone(List.of(), List.of(), List.of());
         }
     }
 
     /**
-     * A server that holds a copy.
+     * A server that holds a copy of the zone.
      *
-     * @param address where it takes notifications, a literal
-     * @param key that signs them; empty for none
+     * @param address the address at which it takes notifications, a literal
+     * @param key the key that signs the notifications; empty for none
      */
     public record Secondary(Endpoint address, String key) {
         /** Completes the key's name. */
@@ -99,13 +99,13 @@ public record DnsServerSettings(
     /**
      * The limit of responses by UDP.
      *
-     * @param responsesPerSecond for one /24 of IPv4 or /56 of IPv6, 1 to 1,000,000; 0 for no limit
-     * @param slip each how many-th response beyond is sent empty and truncated, so that a client whose address isn't forged
-     *     comes by TCP; 0 to 100, 0 for none
+     * @param responsesPerSecond the limit for one /24 of IPv4 or /56 of IPv6, 1 to 1,000,000; 0 for no limit
+     * @param slip every n-th response beyond the limit is sent empty and truncated, so that a client with a genuine address retries by
+     *     TCP. 0 to 100, 0 for none
      * @param exempt networks without a limit
      */
     public record RateLimit(int responsesPerSecond, int slip, List<Network> exempt) {
-        /** What holds where nothing is told: more than a network of resolvers asks, less than an attack is worth. */
+        /** The default limit: more than a network of resolvers asks for, and too little to make an attack worthwhile. */
         public static final RateLimit USUAL = new RateLimit(5_000, 2, List.of());
 
         /** Copies the list. */
@@ -234,7 +234,7 @@ public record DnsServerSettings(
         }
     }
 
-    /** For servers of these zones that keep to the usual limits and may not be copied. */
+    /** Settings for a server of these zones, with the usual limits and no transfers allowed. */
     public static DnsServerSettings usual(Endpoint listen, List<String> zones) {
         TreeMap<String, Zone> closed = new TreeMap<>();
         zones.forEach(zone -> closed.put(zone, Zone.closed()));
@@ -254,9 +254,7 @@ public record DnsServerSettings(
                 EVERYBODY);
     }
 
-    /**
-     * Reads a section of a settings file; mistakes are noted there, and some legal settings are given in their stead.
-     */
+    /** Reads a section of a settings file. Mistakes are noted in the section, and some legal settings are returned instead. */
     public static DnsServerSettings read(Section section) {
         Map<String, SigningKey> keys = keys(section);
         SortedMap<String, Zone> zones = new TreeMap<>();
@@ -365,12 +363,12 @@ public record DnsServerSettings(
         return "";
     }
 
-    /** 16 bytes; null where they are to be drawn. */
+    /** The cookie secret, 16 bytes; null if it is to be drawn at random. */
     byte @Nullable [] cookieBytes() {
         return cookieSecret.isEmpty() ? null : HexFormat.of().parseHex(cookieSecret.toLowerCase(Locale.ROOT));
     }
 
-    /** Without the secrets. */
+    /** The settings as text, without the secrets. */
     @Override
     public String toString() {
         return "zones " + zones.keySet() + " at " + listen + ", keys " + keys.values() + ", " + rateLimit + ", regions "

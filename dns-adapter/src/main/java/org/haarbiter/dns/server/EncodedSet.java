@@ -13,7 +13,7 @@ final class EncodedSet {
 
     final int type;
     private final Answer usual;
-    /** By region number; null where the region has no answer of its own, empty where no region has. */
+    /** The answers by region number. An element is null if its region has no answer of its own; the array is empty if no region has. */
     private final @Nullable Answer[] byRegion;
 
     EncodedSet(int type, Answer usual, @Nullable Answer[] byRegion) {
@@ -37,7 +37,7 @@ final class EncodedSet {
         return byRegion.length > 0;
     }
 
-    /** The answer for clients of a region; {@link RegionNames#NONE} for those of none. */
+    /** The answer for clients of a region; {@link RegionNames#NONE} stands for clients without a region. */
     Answer of(int region) {
         if (region < 0 || region >= byRegion.length) {
             return usual;

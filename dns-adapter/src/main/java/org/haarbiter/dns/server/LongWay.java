@@ -29,24 +29,24 @@ import org.xbill.DNS.TSIGRecord;
 import org.xbill.DNS.TextParseException;
 
 /**
- * Queries that are signed, and transfers of zones: on threads of their own, so that ordinary queries never wait for them. Any
- * thread may hand them in.
+ * Handles signed queries and zone transfers on threads of their own, so that ordinary queries never wait for them. Any thread may
+ * hand them in.
  */
 final class LongWay implements AutoCloseable {
 
     private static final int MAX_WAITING = 1_000;
     private static final int MAX_TRANSFERS = 8;
 
-    /** Whoever asked. */
+    /** The client that sent the query. */
     interface Client {
-        /** Whether it asked by TCP. */
+        /** Whether the client asked by TCP. */
         boolean tcp();
 
         /** Sends a whole answer; the array may be used again afterwards. Never waits: a stranger must hold no thread. */
         void send(byte[] message, int bytes);
 
         /**
-         * The same for one message of a transfer that is allowed. May wait until the client has read something.
+         * Sends one message of an allowed transfer; the array may be used again afterwards. May wait until the client has read something.
          *
          * @throws IOException where the client is gone or doesn't read
          */
@@ -54,17 +54,17 @@ final class LongWay implements AutoCloseable {
             send(message, bytes);
         }
 
-        /** No more comes for this query. */
+        /** Signals that no more messages come for this query. */
         void done();
     }
 
-    /** What the transfers of a zone are made from. */
+    /** The source of the data for zone transfers. */
     interface Zones {
         Catalog catalog();
 
         ZoneHistory history(String zone);
 
-        /** A secondary, perhaps, has the zone at this serial number. */
+        /** Notes that a client, perhaps a secondary, has the zone at this serial number. */
         void has(String zone, InetSocketAddress client, long serial);
     }
 
@@ -79,7 +79,7 @@ final class LongWay implements AutoCloseable {
     private final ThreadPoolExecutor signed;
     private final ThreadPoolExecutor transfers;
 
-    /** Of the one thread that answers signed queries. */
+    /** The responder of the one thread that answers signed queries. */
     private @Nullable Responder responder;
 
     private final byte[] response = new byte[Responder.MAX_BYTES];
@@ -131,12 +131,16 @@ final class LongWay implements AutoCloseable {
         }
     }
 
-    /** Takes a query on; it is dropped where too many wait already. The array isn't used by the caller any more. */
+    /** Queues a query, or drops it if too many wait already. The caller doesn't use the array any more. */
     void take(byte[] query, InetSocketAddress client, Client reply) {
         run(signed, reply, client, () -> begin(query, client, reply));
     }
 
-    /** @param work returns true where it goes on elsewhere, which says then that it is done */
+    /**
+     * Runs the work in the pool.
+     *
+     * @param work returns true if it continues on another thread, which then signals the end
+     */
     private void run(ThreadPoolExecutor pool, Client reply, InetSocketAddress client, BooleanSupplier work) {
         try {
             pool.execute(() -> {
@@ -162,7 +166,7 @@ final class LongWay implements AutoCloseable {
         }
     }
 
-    /** Answers the query, or lets a transfer of it begin; true in the latter case. */
+    /** Answers the query, or begins the transfer that it asks for; true in the latter case. */
     private boolean begin(byte[] query, InetSocketAddress client, Client reply) {
         Message message;
         try {
@@ -216,7 +220,10 @@ final class LongWay implements AutoCloseable {
         send(reply, signed(Arrays.copyOf(response, bytes), key.tsig(), Rcode.NOERROR, signature));
     }
 
-    /** RFC 8945 5.2: who can't be believed gets an unsigned refusal, who has the wrong time a signed one. */
+    /**
+     * Refuses a bad signature (RFC 8945 5.2). A client that can't be verified gets an unsigned refusal; a client with the wrong time
+     * gets a signed one.
+     */
     private void refuseSignature(
             byte[] query,
             InetSocketAddress client,
@@ -279,7 +286,7 @@ final class LongWay implements AutoCloseable {
         return whole;
     }
 
-    /** Puts a record behind the others of the additional section; where the next byte goes. */
+    /** Appends a record to the additional section, and returns the offset of the next byte. */
     static int append(byte[] message, int at, byte[] record) {
         System.arraycopy(record, 0, message, at, record.length);
         Wire.putShort(message, 10, Wire.getShort(message, 10) + 1);
@@ -292,7 +299,7 @@ final class LongWay implements AutoCloseable {
 
     // ---------------------------------------------------------------- transfers
 
-    /** Only one that is allowed gets a thread; true then. */
+    /** Begins a transfer. Only an allowed transfer gets a thread; the result is then true. */
     private boolean beginTransfer(
             byte[] query,
             Message message,

@@ -90,7 +90,7 @@ public record Network(long high, long low, int prefixBits) {
         return prefixBits >= IPV4_BITS && high == 0 && (low & ~0xffff_ffffL) == IPV4_LOW;
     }
 
-    /** True where one of them holds the address. */
+    /** True if one of the networks holds the address. */
     static boolean anyContains(List<Network> networks, long addressHigh, long addressLow) {
         for (int i = 0; i < networks.size(); i++) {
             if (networks.get(i).contains(addressHigh, addressLow)) {

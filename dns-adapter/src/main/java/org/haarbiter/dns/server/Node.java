@@ -5,27 +5,26 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One name of a zone, or a name that exists only because others stand below it. A query visits objects all over the memory,
- * each of which may have to be fetched from far away: so there are few on its way, with what it needs in fields of their own.
- * Immutable; any thread.
+ * One name of a zone, or a name that exists only because others are below it. A query visits objects all over the memory, and each
+ * may be slow to fetch. So its path has few objects, which keep the needed data in fields of their own. Immutable; any thread.
  */
 final class Node {
 
     private static final EncodedSet[] NONE = new EncodedSet[0];
 
-    /** Absolute, in small letters. */
+    /** The absolute name, in lower case. */
     final byte[] name;
 
     final int hash;
-    /** Most names have one set only; null where nothing stands at the name itself. */
+    /** The first record set; most names have only one. Null if the name itself has no records. */
     final @Nullable EncodedSet first;
 
     final EncodedSet[] others;
     /** How many names with records stand below this one. */
     final int below;
-    /** The answer is made up for each query. */
+    /** True for the state name, whose answer is generated for each query. */
     final boolean state;
-    /** The next one in the same bucket of the table. */
+    /** The next node in the same bucket of the table. */
     final @Nullable Node next;
 
     private Node(

@@ -38,13 +38,16 @@ import org.xbill.DNS.TSIGRecord;
 import org.xbill.DNS.Type;
 
 /**
- * Tells secondaries that a zone has changed (RFC 1996). At most one notification is under way for each; the next goes out when
- * it is acknowledged, with the newest serial number, so that a storm of changes makes no storm of packets. All state belongs
- * to the one thread of the group.
+ * Tells secondaries that a zone has changed (RFC 1996). At most one notification is under way for each secondary. After its
+ * acknowledgement the next goes out, with the newest serial number, so a storm of changes makes no storm of packets. All state
+ * belongs to the one thread of the event loop group.
  */
 final class Notifier {
 
-    /** RFC 1996 3.6 asks for a slower beginning; these are few servers, and a packet may get lost. */
+    /**
+     * The pauses before a notification is repeated. RFC 1996 3.6 asks for a slower beginning; but there are few secondaries, and a
+     * packet may get lost.
+     */
     private static final long[] REPEAT_MILLIS = {500, 1_000, 2_000, 4_000, 8_000, 16_000};
 
     private final DnsServerMetrics metrics;
@@ -86,7 +89,9 @@ final class Notifier {
     }
 
     /**
-     * @param loop of one thread; closed by the caller
+     * Creates the notifier.
+     *
+     * @param loop an event loop group of one thread; closed by the caller
      */
     Notifier(DnsServerSettings settings, DnsServerMetrics metrics, Warnings warnings, EventLoopGroup loop) {
         this.metrics = metrics;
@@ -113,10 +118,10 @@ final class Notifier {
     }
 
     /**
-     * Opens a socket for each family of addresses that there are.
+     * Opens a socket for each address family that the secondaries use.
      *
      * @param from this server's own addresses: secondaries look where a notification comes from
-     * @throws IOException where it can't be opened
+     * @throws IOException if a socket can't be opened
      */
     void start(List<InetAddress> from) throws IOException {
         for (Secondary secondary : secondaries) {
@@ -145,7 +150,7 @@ final class Notifier {
         }
     }
 
-    /** The zone has changed. Any thread. */
+    /** Notifies the secondaries that the zone has changed. Any thread. */
     void changed(ZoneContents contents) {
         loop.execute(() -> {
             for (Secondary secondary : secondaries) {
@@ -160,7 +165,7 @@ final class Notifier {
         });
     }
 
-    /** A client has the zone at this serial number; it may be a secondary. Any thread. */
+    /** Notes that a client, perhaps a secondary, has the zone at this serial number. Any thread. */
     void has(String zone, InetSocketAddress client, long serial) {
         loop.execute(() -> {
             for (Secondary secondary : secondaries) {
@@ -171,7 +176,7 @@ final class Notifier {
         });
     }
 
-    /** What is known of each secondary. Any thread. */
+    /** The known state of each secondary. Any thread. */
     List<SecondaryState> states() {
         return secondaries.stream()
                 .map(secondary -> new SecondaryState(

@@ -6,18 +6,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 
-/** What one record says. A target that ends with a dot is absolute; any other is relative to the zone. Values; any thread. */
+/** The data of one record. A target that ends with a dot is absolute; any other is relative to the zone. Values; any thread. */
 public sealed interface RecordData {
 
     /** The type that records with such data have. */
     RecordType type();
 
-    /** Why it can't be served, as a sentence; null where it can. */
+    /** The reason why the data can't be served, as a sentence; null if it can. */
     @Nullable
     String problem();
 
     /**
-     * From the form that a zone file has, but that a text is the whole value, whatever is in it.
+     * Parses data in the form that a zone file has. A text is the exception: it is the whole value, whatever that contains.
      *
      * @throws IllegalArgumentException naming the value and what was expected
      */
@@ -41,7 +41,7 @@ public sealed interface RecordData {
     /**
      * An address.
      *
-     * @param literal of IPv4 (type A) or IPv6 (type AAAA)
+     * @param literal an IPv4 (type A) or IPv6 (type AAAA) address
      */
     record Host(String literal) implements RecordData {
         @Override
@@ -58,10 +58,10 @@ public sealed interface RecordData {
     }
 
     /**
-     * Where a service is (RFC 2782).
+     * The location of a service (RFC 2782).
      *
      * @param priority 0 to 65535, the least is tried first
-     * @param weight 0 to 65535, the share among those of one priority
+     * @param weight 0 to 65535, the share among the records of one priority
      * @param port 0 to 65535
      * @param target the name of the host
      */
@@ -111,7 +111,7 @@ public sealed interface RecordData {
             strings = List.copyOf(strings);
         }
 
-        /** A text of any length, in strings of as many bytes as one can have. */
+        /** Splits a text of any length into strings of the largest allowed size. */
         private static Text of(String text) {
             List<String> strings = new ArrayList<>();
             StringBuilder string = new StringBuilder();
@@ -131,7 +131,7 @@ public sealed interface RecordData {
             return new Text(strings);
         }
 
-        /** With one string. */
+        /** Creates a text of one string. */
         public Text(String string) {
             this(List.of(string));
         }
@@ -157,9 +157,9 @@ public sealed interface RecordData {
     }
 
     /**
-     * Another name for the same thing.
+     * An alias of another name.
      *
-     * @param target that name
+     * @param target the name that the alias leads to
      */
     record Alias(String target) implements RecordData {
         @Override

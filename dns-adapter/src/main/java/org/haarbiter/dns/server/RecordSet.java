@@ -10,12 +10,12 @@ import java.util.TreeMap;
 /**
  * The records of one type at one name, perhaps with another answer for the clients of some regions. Values; any thread.
  *
- * @param type of all records
- * @param ttlSeconds how long resolvers may keep them, 0 to 86400
- * @param usual what clients get whose region is unknown or has no answer of its own, and what secondaries get; never empty
- * @param byRegion what clients of a region get instead; never empty lists
- * @param shares by region, {@link #USUAL} for the usual answer: how often each of its records stands first, beside the others, 1 to
- *     {@value ZoneContents#MAX_SHARE}; records of an answer that isn't in it do so equally often
+ * @param type the type of all records
+ * @param ttlSeconds how long resolvers may keep the records, 0 to 86400
+ * @param usual the answer for secondaries, and for clients whose region is unknown or has no answer of its own; never empty
+ * @param byRegion the answers that clients of a region get instead; never empty lists
+ * @param shares by region, {@link #USUAL} for the usual answer: how often each record comes first, relative to the others, 1 to
+ *     {@value ZoneContents#MAX_SHARE}. The records of an answer that isn't listed come first equally often
  */
 public record RecordSet(
         RecordType type,
@@ -27,7 +27,7 @@ public record RecordSet(
     /** Stands for no region. */
     public static final String USUAL = "";
 
-    /** Copies the collections; what is listed twice is kept once. */
+    /** Copies the collections; a record that is listed twice is kept once. */
     public RecordSet {
         usual = distinct(usual);
         TreeMap<String, List<RecordData>> copy = new TreeMap<>();
@@ -40,23 +40,23 @@ public record RecordSet(
         shares = Collections.unmodifiableSortedMap(parts);
     }
 
-    /** Whose records stand first equally often. */
+    /** Creates a set whose records come first equally often. */
     public RecordSet(
             RecordType type, int ttlSeconds, List<RecordData> usual, SortedMap<String, List<RecordData>> byRegion) {
         this(type, ttlSeconds, usual, byRegion, new TreeMap<>());
     }
 
-    /** The same for the clients of all regions. */
+    /** Creates a set with the same answer for the clients of all regions. */
     public RecordSet(RecordType type, int ttlSeconds, List<RecordData> usual) {
         this(type, ttlSeconds, usual, new TreeMap<>());
     }
 
-    /** What clients of a region get, of {@link #USUAL} whoever has no answer of its own. */
+    /** The records that clients of a region get; {@link #USUAL} stands for all clients without an answer of their own. */
     List<RecordData> of(String region) {
         return byRegion.getOrDefault(region, usual);
     }
 
-    /** RFC 2181 5: a set holds no record twice. */
+    /** Removes duplicates: a set holds no record twice (RFC 2181 5). */
     private static List<RecordData> distinct(List<RecordData> data) {
         return List.copyOf(new LinkedHashSet<>(data));
     }

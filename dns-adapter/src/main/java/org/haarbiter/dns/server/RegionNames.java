@@ -13,7 +13,7 @@ final class RegionNames {
     private final List<String> names;
     private final Map<String, Integer> numbers = new HashMap<>();
 
-    /** Numbers them in this order, from 0. */
+    /** Numbers the regions in this order, from 0. */
     RegionNames(List<String> names) {
         this.names = List.copyOf(names);
         for (String name : this.names) {
@@ -33,7 +33,7 @@ final class RegionNames {
         return names.get(number);
     }
 
-    /** The number of a region that there is. */
+    /** The number of an existing region. */
     int number(String name) {
         Integer number = numbers.get(name);
         if (number == null) {

@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Which region an address is in: the longest network that holds it counts. Kept as neighbouring ranges that cover all
- * addresses, so that a look-up is one binary search. Immutable; any thread.
+ * Maps an address to its region: the longest network that holds the address counts. The table keeps neighbouring ranges that cover
+ * all addresses, so that a look-up is one binary search. Immutable; any thread.
  */
 final class RegionTable {
 
@@ -28,7 +28,7 @@ final class RegionTable {
 
     private record Open(BigInteger end, int region) {}
 
-    /** From networks and the number of the region of each. */
+    /** Builds the table from networks, each with the number of its region. */
     RegionTable(Map<Network, Integer> networks) {
         List<Network> sorted = new ArrayList<>(networks.keySet());
         sorted.sort(
@@ -81,8 +81,8 @@ final class RegionTable {
     }
 
     /**
-     * The least number of leading bits, of 128, such that all addresses with the same ones are in the same region: what a
-     * resolver may share the answer by.
+     * The shortest prefix, in bits of 128, whose addresses are all in the same region as this address. A resolver may share the answer
+     * within that prefix.
      */
     int scopeBits(long addressHigh, long addressLow) {
         int range = range(addressHigh, addressLow);
@@ -120,7 +120,7 @@ final class RegionTable {
         return from;
     }
 
-    /** How many networks of each region there are can't be told any more; this is the number of ranges. */
+    /** The number of ranges. The table no longer knows how many networks each region has. */
     int ranges() {
         return region.length;
     }

@@ -13,12 +13,12 @@ import org.slf4j.LoggerFactory;
 /** The file that says which networks are in which region; read again when it has changed. {@link #check} is for one thread. */
 final class RegionsFile {
 
-    /** A list of all networks of the Internet has about 20 MB; anything beyond isn't such a list. */
+    /** The size limit of the file. A list of all networks of the Internet has about 20 MB; a file beyond the limit isn't such a list. */
     static final long MAX_BYTES = 64L * 1024 * 1024;
 
     private static final Logger LOG = LoggerFactory.getLogger(RegionsFile.class);
 
-    /** What a change is known by: a file that is replaced by another has another key even within one tick of the clock. */
+    /** The attributes that reveal a change. A replaced file has another key, even within one tick of the clock. */
     private record Version(
             FileTime modified, long bytes, @Nullable Object key) {}
 
@@ -28,8 +28,10 @@ final class RegionsFile {
     private volatile String trouble = "";
 
     /**
+     * Creates a reader of the file.
+     *
      * @param file lines of {@code NETWORK REGION}
-     * @param regions those that may stand in it
+     * @param regions the regions that the file may name
      */
     RegionsFile(Path file, RegionNames regions) {
         this.file = file;
@@ -49,9 +51,9 @@ final class RegionsFile {
     }
 
     /**
-     * Reads the file again where it has changed. What is wrong with it is logged once for each change.
+     * Reads the file again if it has changed. The file's mistakes are logged once for each change.
      *
-     * @param changed gets the new table where the file is good; from then on nothing is wrong
+     * @param changed gets the new table if the file is good; the trouble is then cleared
      */
     void check(Consumer<RegionTable> changed) {
         try {
@@ -73,7 +75,7 @@ final class RegionsFile {
         }
     }
 
-    /** What is wrong with the file now; empty where nothing is. Any thread. */
+    /** The file's current problem; empty if there is none. Any thread. */
     String trouble() {
         return trouble;
     }

@@ -8,23 +8,23 @@ import org.haarbiter.dns.zone.ZoneReader;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns a query into a response, byte by byte; for an ordinary answer it makes no object. It knows nothing of sockets. One a
- * thread.
+ * Turns a query into a response, byte by byte; for an ordinary answer it allocates no object. It knows nothing of sockets. Each
+ * thread has its own responder.
  *
- * <p>What a query may hold and what it gets: RFC 1034, 1035 and 2181 (answers), 2308 (negative ones), 4592 (wildcards), 6891
- * (EDNS), 7871 (client subnet), 7873 and 9018 (cookies), 8482 (ANY), 8914 (extended errors), 5001 (server identity).
+ * <p>Queries and responses follow RFC 1034, 1035 and 2181 (answers), 2308 (negative ones), 4592 (wildcards) and 6891 (EDNS). They
+ * also follow 7871 (client subnet), 7873 and 9018 (cookies), 8482 (ANY), 8914 (extended errors) and 5001 (server identity).
  */
 final class Responder {
 
-    /** What this server sends by UDP at most: fits into one packet on any way (DNS flag day 2020). */
+    /** The largest response that this server sends by UDP. It fits into one packet on any path (DNS flag day 2020). */
     static final int UDP_BYTES = 1_232;
 
     static final int MAX_BYTES = 65_535;
 
-    /** Of {@link #respond}: the query gets no response. */
+    /** A result of {@link #respond}: the query gets no response. */
     static final int NOTHING = 0;
 
-    /** Of {@link #respond}: a transfer, or signed; it goes the long way. */
+    /** A result of {@link #respond}: the query is a transfer or is signed, and goes the long way. */
     static final int LONG_WAY = -1;
 
     private static final int EDNS_FIXED_BYTES = 11;
@@ -125,7 +125,7 @@ final class Responder {
     }
 
     /**
-     * What the next queries are answered from, and when.
+     * Sets the catalog and the time for the next queries.
      *
      * @param nowNanos on the monotonic clock, for the rate limit
      * @param nowSeconds since 1970, for cookies
@@ -142,9 +142,9 @@ final class Responder {
      * @param query the message, from the first byte on
      * @param queryBytes its length, 0 or more
      * @param high the first 64 bits of the client's address, as {@link Network} has it
-     * @param low the last 64
+     * @param low the last 64 bits of the address
      * @param response where the response goes: {@link #MAX_BYTES} bytes, {@link #UDP_BYTES} suffice for UDP
-     * @param tcp whether it came by TCP, so that the response may have any length and its sender isn't forged
+     * @param tcp whether the query came by TCP, so that the response may have any length and the sender isn't forged
      * @return the length of the response, or {@link #NOTHING}, or {@link #LONG_WAY}
      */
     int respond(byte[] query, int queryBytes, long high, long low, boolean tcp, byte[] response) {
@@ -168,7 +168,7 @@ final class Responder {
     /**
      * Answers a query that has gone the long way: its signature was right, and the rate limit has let it pass.
      *
-     * @param reservedBytes of the response, for its signature
+     * @param reservedBytes the bytes of the response that are reserved for its signature
      */
     int respondChecked(
             byte[] query, int queryBytes, long high, long low, boolean tcp, int reservedBytes, byte[] response) {
@@ -226,7 +226,7 @@ final class Responder {
 
     // ---------------------------------------------------------------- reading
 
-    /** Reads the whole message; false where it isn't well formed, and what was read until then is told in the response. */
+    /** Reads the whole message; false if it isn't well formed. The response then reflects the part that was read. */
     private boolean parse() {
         int questions = Wire.getShort(in, 4);
         if (questions > 1) {
@@ -271,7 +271,7 @@ final class Responder {
         return questionEnd;
     }
 
-    /** Takes a name without pointers in, in small letters; the end of it, or -1 where it isn't one. */
+    /** Reads a name without pointers, in lower case. Returns the offset of its end, or -1 if it isn't a valid name. */
     private int readName(byte[] from, int start, int end) {
         int count = 0;
         int read = start;
@@ -312,7 +312,7 @@ final class Responder {
         return read + 1;
     }
 
-    /** The end of a name that may end with a pointer; -1 where it isn't one. */
+    /** The offset of the end of a name that may end with a pointer; -1 if it isn't a valid name. */
     private int skipName(int start) {
         int read = start;
         while (read < length) {
@@ -411,7 +411,7 @@ final class Responder {
         return true;
     }
 
-    /** RFC 7871 6 and 7.1.2. */
+    /** Reads the client subnet option (RFC 7871 6 and 7.1.2). */
     private boolean readSubnet(int start, int bytes) {
         if (bytes < 4) {
             return false;
@@ -462,7 +462,7 @@ final class Responder {
         questions = questionEnd > Wire.HEADER_BYTES ? 1 : 0;
     }
 
-    /** Writes what stands between question and OPT record; the response's code. */
+    /** Writes the sections between question and OPT record, and returns the response's code. */
     private int answer() {
         if (questionEnd == Wire.HEADER_BYTES) {
             return Wire.NOERROR; // asked for a cookie only
@@ -659,7 +659,7 @@ final class Responder {
         return false;
     }
 
-    /** Writes the records, beginning with another one each time, so that clients that take the first spread. */
+    /** Writes the records, beginning with another record each time, so that clients that take the first are spread out. */
     private boolean write(Answer answer, int owner) {
         byte[] bytes = answer.bytes;
         if (!fits(bytes.length)) {
@@ -699,7 +699,7 @@ final class Responder {
         answers++;
     }
 
-    /** The zone's SOA record in the authority section, for how long what isn't there may be remembered (RFC 2308 2). */
+    /** Writes the zone's SOA record into the authority section. It says how long the negative answer may be cached (RFC 2308 2). */
     private void negative(ZoneSnapshot snapshot, int apexPointer) {
         byte[] bytes = snapshot.negative.bytes;
         if (!fits(bytes.length)) {

@@ -3,24 +3,27 @@ package org.haarbiter.dns.server;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /**
- * How many responses by UDP the clients of one network get, so that forged queries can't turn this server against somebody
- * else. Networks are /24 of IPv4 and /56 of IPv6. A table of fixed size: two networks that meet in it share the limit, for
- * the while. Any thread.
+ * Limits the UDP responses to the clients of one network, so that forged queries can't turn this server against somebody else.
+ * Networks are /24 of IPv4 and /56 of IPv6. The table has a fixed size: two networks that collide in it share the limit meanwhile.
+ * Any thread.
  */
 final class ResponseRate {
 
-    /** What becomes of a response. */
+    /** The decision on a response. */
     enum Verdict {
-        /** It is sent. */
+        /** The response is sent. */
         SEND,
-        /** An empty one that says "ask by TCP" is sent in its stead: a forged query's victim gets no more than was sent. */
+        /** An empty response that says "ask by TCP" is sent instead. So a forged query's victim gets no more bytes than the query had. */
         SLIP,
         /** Nothing is sent. */
         DROP
     }
 
     private static final int SLOTS = 1 << 16;
-    /** Of a slot: 24 bits of time in 1/16 s, 24 of credit, 16 of a count of what was held back. */
+    /**
+     * The resolution of a slot's time. A slot holds 24 bits of time in 1/16 s, 24 of credit, and 16 that count the responses held
+     * back.
+     */
     private static final int TICKS_PER_SECOND = 16;
 
     private static final int BACK_TICKS = 2 * TICKS_PER_SECOND;
@@ -30,12 +33,14 @@ final class ResponseRate {
     private final int perSecond;
     private final int slip;
     private final AtomicLongArray slots = new AtomicLongArray(SLOTS);
-    /** A credit is 1/16 of a response, so that a tick brings a whole number of them. */
+    /** The most credits of a slot. A credit is 1/16 of a response, so that a tick brings a whole number of them. */
     private final int most;
 
     /**
+     * Creates the limit.
+     *
      * @param perSecond responses a second and network, 1 to 1,000,000; as many may come at once
-     * @param slip each how many-th response beyond is slipped, 1 to 100; 0 for none
+     * @param slip every n-th response beyond the limit is slipped, 1 to 100; 0 for none
      */
     ResponseRate(int perSecond, int slip) {
         this.perSecond = perSecond;
@@ -43,7 +48,7 @@ final class ResponseRate {
         this.most = perSecond * TICKS_PER_SECOND;
     }
 
-    /** Counts one response to this address and says what becomes of it. */
+    /** Counts one response to this address, and returns the decision on it. */
     Verdict take(long high, long low, long nowNanos) {
         int slot = slot(high, low);
         int now = (int) (nowNanos / (1_000_000_000L / TICKS_PER_SECOND)) & FIELD;

@@ -1,20 +1,20 @@
 package org.haarbiter.dns.server;
 
 /**
- * What became of contents that were handed to the server.
+ * The outcome of handing contents to the server.
  *
  * @param result the kind
- * @param detail a sentence where they were refused; else empty
+ * @param detail a sentence if the contents were refused; else empty
  */
 public record ServeOutcome(Result result, String detail) {
 
-    /** What became of them. */
+    /** The kind of outcome. */
     public enum Result {
-        /** Queries are answered from them from now on. */
+        /** Queries are answered from the contents from now on. */
         SERVED,
-        /** They are what is served already. */
+        /** The contents are served already. */
         UNCHANGED,
-        /** What is served is as new or newer, and says something else: nothing was changed. */
+        /** The served contents are as new or newer, and differ: nothing was changed. */
         OLDER
     }
 }

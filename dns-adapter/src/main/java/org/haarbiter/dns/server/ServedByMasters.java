@@ -12,8 +12,8 @@ import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
 /**
- * A zone that the masters answer for themselves: what the log says is published by being committed, so there is nothing to send. Every
- * server is read back, those of the masters and those that copy the zone from them. Thread-safe.
+ * A zone that the masters serve themselves. A commit to the log publishes the names, so there is nothing to send. Every server is
+ * read back: the masters' servers, and the servers that copy the zone from them. Thread-safe.
  */
 public final class ServedByMasters implements DnsProvider {
     private static final int EPOCH_TTL_SECONDS = 1;
@@ -23,7 +23,7 @@ public final class ServedByMasters implements DnsProvider {
     private final AuthoritativeServers authoritative;
 
     /**
-     * Asks nobody yet.
+     * Creates the provider; sends no query yet.
      *
      * @param zone such as {@code db.example.}
      * @param servers every authoritative server of the zone, by address
@@ -46,7 +46,7 @@ public final class ServedByMasters implements DnsProvider {
         return "embedded " + zone + " at " + servers;
     }
 
-    /** {@inheritDoc} Whoever wants names has read them from the log, so they are published. */
+    /** {@inheritDoc} The caller has read the wanted names from the log, so they are published already. */
     @Override
     public PublishOutcome publish(WantedNames wanted, Duration limit) {
         return new PublishOutcome(PublishOutcome.Result.PUBLISHED, "");

@@ -2,13 +2,13 @@ package org.haarbiter.dns.server;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** What the handlers of all channels share. Any thread. */
+/** The objects that the handlers of all channels share. Any thread. */
 interface Serving {
 
     /** A responder for one thread. */
     Responder responder();
 
-    /** Gives the responder what it answers from now, and the time. */
+    /** Gives the responder the current catalog and the time. */
     void refresh(Responder responder);
 
     DnsServerMetrics metrics();
@@ -17,7 +17,7 @@ interface Serving {
 
     LongWay longWay();
 
-    /** Of answers that wait for clients which don't read, on all TCP connections. */
+    /** The bytes of answers that wait for clients which don't read, on all TCP connections. */
     AtomicLong unreadBytes();
 
     DnsServerSettings settings();

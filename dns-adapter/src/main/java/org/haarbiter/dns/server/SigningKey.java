@@ -8,13 +8,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * A key that signs transfers and notifications (TSIG, RFC 8945).
  *
- * @param name as the other side has it; a missing final dot is added, letters become small
+ * @param name the key's name as the other side has it; a missing final dot is added, letters become lower case
  * @param algorithm {@code hmac-sha256}, or hmac-sha1, -sha224, -sha384, -sha512
  * @param secret in base64
  */
 public record SigningKey(String name, String algorithm, String secret) {
 
-    /** What is offered when nothing else is asked for. */
+    /** The algorithm that is used if no other is asked for. */
     public static final String DEFAULT_ALGORITHM = "hmac-sha256";
 
     static final List<String> ALGORITHMS =
@@ -57,7 +57,7 @@ public record SigningKey(String name, String algorithm, String secret) {
         }
     }
 
-    /** Without the secret. */
+    /** The key's name and algorithm, without the secret. */
     @Override
     public String toString() {
         return name + " (" + algorithm + ")";

@@ -1,10 +1,10 @@
 package org.haarbiter.dns.server;
 
 /**
- * How old what this server knows may be.
+ * The possible age of this server's data.
  *
- * @param appliedIndex the last entry of the log that its answers come from; 0 or more
- * @param leaderSilenceMillis since the leader was last heard, on the monotonic clock; 0 at the leader itself, -1 where none was
- *     heard since the start
+ * @param appliedIndex the last log entry that the answers come from; 0 or more
+ * @param leaderSilenceMillis the time since the leader was last heard, on the monotonic clock. It is 0 at the leader itself, -1 if
+ *     no leader was heard since the start
  */
 public record StateAge(long appliedIndex, long leaderSilenceMillis) {}

@@ -15,12 +15,12 @@ import org.haarbiter.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection: queries come with their length in front, as many as the client likes, and each is answered (RFC 7766). A
- * client that doesn't read isn't read from; one that doesn't ask is closed.
+ * Handles one TCP connection (RFC 7766). Queries come with their length in front, as many as the client likes, and each is
+ * answered. A client that doesn't read isn't read from; an idle connection is closed.
  */
 final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
-    /** A query with a signature and all options has less; a longer one isn't waited for. */
+    /** The size limit of a query. A query with a signature and all options is shorter; a longer query isn't waited for. */
     static final int MAX_QUERY_BYTES = 4_096;
 
     /** Above this many bytes of answers that the kernel doesn't take, a connection isn't read from. */
@@ -28,7 +28,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
     private static final long MOST_UNREAD_BYTES = 8 << 20;
 
-    /** What Netty keeps for each answer that waits. */
+    /** The memory that Netty keeps for each waiting answer. */
     private static final int ANSWER_OVERHEAD_BYTES = 256;
 
     private static final long SEND_LIMIT_SECONDS = 10;
@@ -45,8 +45,10 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     private @Nullable ScheduledFuture<?> idle;
 
     /**
-     * @param responder of the connection's thread
-     * @param response of the connection's thread
+     * Creates the handler of one connection.
+     *
+     * @param responder the responder of the connection's thread
+     * @param response the response buffer of the connection's thread
      */
     TcpHandler(Serving serving, Ticker ticker, Responder responder, byte[] response, InetSocketAddress client) {
         super(ByteBuf.class);
@@ -64,7 +66,10 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         context.fireChannelActive();
     }
 
-    /** Counted from the last whole query: a client that sends a byte now and then is idle, too. */
+    /**
+     * Closes the connection once it is idle. The time counts from the last whole query: a client that sends a byte now and then is
+     * idle, too.
+     */
     private void closeWhenIdle(ChannelHandlerContext context, long inMillis) {
         idle = context.executor()
                 .schedule(
@@ -104,7 +109,10 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         }
     }
 
-    /** Queries that were read already are answered beyond the water mark. All connections share one limit for that. */
+    /**
+     * Counts unread answers against one limit that all connections share. Queries that were already read are answered even beyond the
+     * water mark.
+     */
     private void countUnread(ChannelHandlerContext context, int bytes) {
         if (!context.channel().isWritable()) {
             context.flush();
@@ -133,7 +141,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
                 .writeBytes(bytes, 0, length);
     }
 
-    /** What the long way sends on. */
+    /** The connection as the long way uses it to send answers. */
     private final class Connection implements LongWay.Client {
         private final ChannelHandlerContext context;
 

@@ -12,7 +12,7 @@ import org.xbill.DNS.TSIGRecord;
 /** Writes the records of a zone into messages of about 16 KB, each signed where the query was (RFC 5936, RFC 8945 5.3.1). For one thread. */
 final class TransferWriter {
 
-    /** Longer ones compress no better, and the receiver holds each as a whole. */
+    /** The usual size of a message. Longer messages compress no better, and the receiver holds each as a whole. */
     private static final int USUAL_BYTES = 16 * 1024;
 
     private final byte[] query;
@@ -28,10 +28,12 @@ final class TransferWriter {
     private long sent;
 
     /**
+     * Creates the writer for one transfer.
+     *
      * @param query the query, whose question is repeated in each message; its name is the zone's
      * @param origin the zone's name in small letters
-     * @param key that signed the query; null where none did
-     * @param signature of the query
+     * @param key the key that signed the query; null if it is unsigned
+     * @param signature the query's signature
      */
     TransferWriter(
             byte[] query, byte[] origin, @Nullable TSIG key, @Nullable TSIGRecord signature, LongWay.Client client) {
@@ -54,7 +56,7 @@ final class TransferWriter {
         records = 0;
     }
 
-    /** One record. The owner is in the zone, absolute and in small letters. */
+    /** Writes one record. The owner is in the zone, absolute and in lower case. */
     void record(byte[] owner, int type, int ttlSeconds, byte[] data) throws IOException {
         int labels = owner.length - origin.length;
         int bytes = labels + Answer.DATA_OFFSET + data.length;
@@ -72,7 +74,7 @@ final class TransferWriter {
         records++;
     }
 
-    /** Sends what hasn't been sent. */
+    /** Sends the records that haven't been sent yet. */
     void flush() throws IOException {
         Wire.putShort(buffer, 6, records);
         if (key != null) {

@@ -4,19 +4,19 @@ import java.math.BigInteger;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Who comes when, so that each has its share of any long run of turns, and nobody has many in a row. */
+/** Orders turns by weight. Each participant gets its share of any long run of turns, and none has many in a row. */
 final class Turns {
 
-    /** A share is true to about a hundredth. */
+    /** The approximate limit on the turns of a round; a share is accurate to about a hundredth. */
     private static final int MOST = 100;
 
     private Turns() {}
 
     /**
-     * One round.
+     * The order of turns in one round.
      *
-     * @param shares each one's, beside the others, 1 or more
-     * @return numbers of those who have them, each once at least; some {@value #MOST} turns where shares don't come out with fewer
+     * @param shares each participant's share, relative to the others, 1 or more
+     * @return the participants' numbers, each at least once; some {@value #MOST} turns if the shares can't be met with fewer
      */
     static IntStream of(List<Integer> shares) {
         long sum = shares.stream().mapToLong(Integer::longValue).sum();

@@ -8,10 +8,10 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Arrays;
 
-/** Queries and responses as datagrams, on one thread: what came together goes together. */
+/** Handles queries and responses as datagrams, on one thread. Queries that arrived in one batch are answered in one batch. */
 final class UdpHandler extends ChannelInboundHandlerAdapter {
 
-    /** What is cut off behind this is malformed then: no query has as much. */
+    /** The size limit of a query. No real query is as long; a longer packet is cut off, and is then malformed. */
     static final int MAX_QUERY_BYTES = 1_500;
 
     private final Serving serving;

@@ -7,10 +7,10 @@ import java.util.function.Supplier;
 import org.haarbiter.time.Ticker;
 import org.slf4j.Logger;
 
-/** What others do wrong, in the log: of each kind one line in ten seconds, with the number of those left out. Any thread. */
+/** Logs the mistakes of other parties: for each kind one line in ten seconds, with the number of lines left out. Any thread. */
 final class Warnings {
 
-    /** What others do wrong, and what we do. */
+    /** The kinds of mistakes, of other parties and of this server. */
     enum Kind {
         MALFORMED,
         REFUSED_TRANSFER,
@@ -39,7 +39,7 @@ final class Warnings {
         this.ticker = ticker;
     }
 
-    /** Logs the sentence, or counts it; it is made only where it is logged. */
+    /** Logs the sentence, or only counts it; the sentence is built only if it is logged. */
     void warn(Kind kind, Supplier<String> sentence) {
         long leftOut = due(kind);
         if (leftOut >= 0) {
@@ -47,7 +47,7 @@ final class Warnings {
         }
     }
 
-    /** Logs what this program itself did wrong, with its stack; as rarely as the rest, since a packet can bring it about. */
+    /** Logs a defect of this program, with its stack. It is logged as rarely as other warnings, since a packet can trigger it. */
     void defect(String where, Throwable error) {
         long leftOut = due(Kind.DEFECT);
         if (leftOut >= 0) {
@@ -59,7 +59,7 @@ final class Warnings {
         return leftOut == 0 ? "" : " (" + leftOut + " more of this kind since the last line)";
     }
 
-    /** How many were left out since the last line; -1 where this one is left out, too. */
+    /** The number of warnings left out since the last line; -1 if this warning is left out, too. */
     private long due(Kind kind) {
         long now = ticker.nanos();
         synchronized (told) {

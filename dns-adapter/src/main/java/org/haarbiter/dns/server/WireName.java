@@ -10,7 +10,7 @@ final class WireName {
 
     static final int MAX_BYTES = 255;
 
-    /** The hash of the root name; each label before it is joined from the right, so that a name's ends have theirs, too. */
+    /** The hash of the root name. Labels are joined to it from the right, so that each suffix of a name gets its hash, too. */
     static final int ROOT_HASH = 17;
 
     private static final Pattern LABEL = Pattern.compile("[A-Za-z0-9_-]{1,63}");
@@ -25,17 +25,17 @@ final class WireName {
 
     private WireName() {}
 
-    /** The byte as DNS compares it: of A to Z, the small letter. */
+    /** The byte as DNS compares it: A to Z become lower case. */
     static byte small(byte letter) {
         return SMALL[letter & 0xff];
     }
 
-    /** The hash of a label with one more byte, in small letters; that of none is the label's length. */
+    /** Extends a label's hash by one lower-case byte. The hash before the first byte is the label's length. */
     static int next(int hash, byte small) {
         return hash * 31 + small;
     }
 
-    /** The hash of a name that begins with a label, from the hash of what follows it. */
+    /** The hash of a name, from the hashes of its first label and of the rest. */
     static int join(int label, int following) {
         return following * 0x0100_0193 + label;
     }
@@ -81,7 +81,7 @@ final class WireName {
         return join(label, hash(wire, end));
     }
 
-    /** The absolute name of what stands in a zone; {@code @} is the zone itself. */
+    /** The absolute form of a name in a zone; {@code @} is the zone itself. */
     static String absolute(String name, String origin) {
         if (name.equals("@")) {
             return origin;
@@ -92,7 +92,7 @@ final class WireName {
         return origin.equals(".") ? name + "." : name + "." + origin;
     }
 
-    /** Why an absolute name, with a final dot, can't be one, as a sentence; null where it can. */
+    /** The reason why an absolute name, with a final dot, is invalid, as a sentence; null if it is valid. */
     static @Nullable String problem(String absolute, boolean wildcard) {
         if (absolute.equals(".")) {
             return null;
@@ -111,7 +111,7 @@ final class WireName {
         return null;
     }
 
-    /** The same for the target of a record; how long it gets with the zone's name isn't looked at. */
+    /** The reason why a record's target is invalid; null if it is valid. Its length together with the zone's name isn't checked. */
     static @Nullable String targetProblem(String target) {
         return problem(target.endsWith(".") ? target : target + ".", false);
     }

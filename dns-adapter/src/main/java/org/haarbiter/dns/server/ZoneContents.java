@@ -13,18 +13,18 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that a zone says at one serial number. Immutable; any thread. The next state of a zone is made from the one before by
- * {@link #next}, which checks only what changes: contents that share their record sets are encoded anew only where they differ.
+ * The whole contents of a zone at one serial number. Immutable; any thread. {@link #next} makes the zone's next state from this
+ * one, and checks only the changes. Contents that share their record sets are encoded anew only where they differ.
  */
 public final class ZoneContents {
 
-    /** The name of the TXT record that the server makes up for each query: how old its knowledge is. */
+    /** The name of the TXT record that the server generates for each query. It tells how old the server's data is. */
     public static final String STATE_NAME = "_ha-state";
 
     /** The largest serial number. */
     public static final long MAX_SERIAL = 0xffff_ffffL;
 
-    /** How often a record can stand first, beside others. */
+    /** The largest share of a record: how often it comes first, relative to the others. */
     public static final int MAX_SHARE = 1_000_000;
 
     private static final int MAX_RECORDS = 1_000;
@@ -36,11 +36,11 @@ public final class ZoneContents {
     private final StartOfAuthority authority;
     private final List<String> nameServers;
     private final Map<String, List<RecordSet>> names;
-    /** What these contents are known by to those made from them; they don't keep the ones before alive. */
+    /** The identity by which derived contents know these contents, so that they don't keep their predecessors alive. */
     private final Object identity = new Object();
 
     private final @Nullable Object madeFrom;
-    /** The names that were put or taken out since. */
+    /** The names that were put or removed since the previous contents. */
     private final Set<String> touched;
 
     private ZoneContents(
@@ -71,13 +71,13 @@ public final class ZoneContents {
         return new Builder(origin(origin), serial, authority, List.copyOf(nameServers), new HashMap<>(), null);
     }
 
-    /** The zone's name as all of this package write it: small letters and a final dot. */
+    /** The zone's name in the form that this package uses: lower case, with a final dot. */
     static String origin(String name) {
         String small = name.toLowerCase(Locale.ROOT);
         return small.endsWith(".") ? small : small + ".";
     }
 
-    /** The same names under another serial number, to be changed. */
+    /** A builder that starts with the same names, under another serial number. */
     public Builder next(long nextSerial) {
         return new Builder(origin, nextSerial, authority, nameServers, new HashMap<>(names), identity);
     }
@@ -87,12 +87,12 @@ public final class ZoneContents {
         return origin;
     }
 
-    /** 0 to {@link #MAX_SERIAL}. */
+    /** The serial number, 0 to {@link #MAX_SERIAL}. */
     public long serial() {
         return serial;
     }
 
-    /** What the SOA record says beside the serial number. */
+    /** The fields of the SOA record, except the serial number. */
     public StartOfAuthority authority() {
         return authority;
     }
@@ -114,7 +114,7 @@ public final class ZoneContents {
                 && nameServers.equals(other.nameServers);
     }
 
-    /** The names whose record sets are others than there, in small letters. */
+    /** The names whose record sets differ from those in the other contents, in lower case. */
     Set<String> changedFrom(ZoneContents other) {
         Set<String> changed = new TreeSet<>();
         if (madeFrom == other.identity) {

@@ -13,11 +13,11 @@ final class ZoneHistory {
     private static final int MAX_NAMES = 20_000;
 
     /**
-     * From one serial number to the next that was served.
+     * The change from one serial number to the next that was served.
      *
      * @param from the serial number before
      * @param to the serial number after
-     * @param names what changed
+     * @param names the names that changed
      */
     record Step(long from, long to, List<NameChange> names) {}
 
@@ -27,7 +27,7 @@ final class ZoneHistory {
     private final Deque<Step> steps = new ArrayDeque<>();
     private int names;
 
-    /** Notes that the zone went on. */
+    /** Records a change of the zone. */
     synchronized void add(ZoneContents before, ZoneContents after) {
         if (!before.sameApex(after)) {
             steps.clear(); // rare: whoever has an older one gets the whole zone

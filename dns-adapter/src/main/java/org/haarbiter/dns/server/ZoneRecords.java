@@ -21,14 +21,14 @@ final class ZoneRecords {
         this.origin = WireName.of(contents.origin());
     }
 
-    /** The SOA record as it was at this serial number. */
+    /** Writes the SOA record as it was at this serial number. */
     void soa(long serial) throws IOException {
         byte[] data = ZoneSnapshot.soa(contents);
         Wire.putInt(data, data.length - 20, (int) serial);
         writer.record(origin, Wire.TYPE_SOA, contents.authority().ttlSeconds(), data);
     }
 
-    /** Everything but the SOA record. */
+    /** Writes all records except the SOA record. */
     void all() throws IOException {
         for (String server : contents.nameServers()) {
             writer.record(
@@ -42,7 +42,7 @@ final class ZoneRecords {
         }
     }
 
-    /** RFC 1995 4: the old SOA record and what goes, the new one and what comes. */
+    /** Writes one step (RFC 1995 4): the old SOA record and the deleted records, then the new SOA record and the added records. */
     void step(ZoneHistory.Step step) throws IOException {
         soa(step.from());
         for (ZoneHistory.NameChange change : step.names()) {

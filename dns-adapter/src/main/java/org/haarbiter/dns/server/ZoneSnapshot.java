@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A zone at one serial number, encoded for answering: a hash table of its names. The next one shares all buckets but those
+ * A zone at one serial number, encoded for answering: a hash table of its names. The next snapshot shares all buckets except those
  * of the names that differ. Immutable; any thread.
  */
 final class ZoneSnapshot {
@@ -38,7 +38,7 @@ final class ZoneSnapshot {
     /**
      * Encodes the contents.
      *
-     * @param previous what the same zone was before; what didn't change is taken from there
+     * @param previous the previous snapshot of the same zone; unchanged names are taken from it
      */
     static ZoneSnapshot of(ZoneContents contents, RegionNames regions, @Nullable ZoneSnapshot previous) {
         int names = contents.names().size();
@@ -175,7 +175,7 @@ final class ZoneSnapshot {
             return sets;
         }
 
-        /** Makes the name what the contents say. */
+        /** Updates the name's node to match the contents. */
         private void put(String name) {
             if (name.equals("@")) {
                 return; // encoded with the apex, always
@@ -195,7 +195,10 @@ final class ZoneSnapshot {
             }
         }
 
-        /** Tells all names above that there is one more, or one less, below them; names that only bear others come and go so. */
+        /**
+         * Tells all names above that they have one more, or one less, name below them. This creates and drops the names that exist only to
+         * bear others.
+         */
         private void countAbove(byte[] wire, int difference) {
             for (int at = 1 + wire[0]; wire.length - at >= origin.length; at += 1 + wire[at]) {
                 byte[] above = Arrays.copyOfRange(wire, at, wire.length);

@@ -25,10 +25,10 @@ public final class AuthoritativeServers implements AutoCloseable {
 
     private static final Reading CLOSED = Reading.failed("not asked: this process is stopping", null);
 
-    /** Told what a server holds for a group. */
+    /** Receives the epoch that a server holds for a group. */
     @FunctionalInterface
     public interface Listener {
-        /** On the thread of whoever reads back. */
+        /** Reports a server's epoch. Called on the thread that reads back. */
         void held(Endpoint server, Name epochName, Held held);
     }
 
@@ -39,11 +39,11 @@ public final class AuthoritativeServers implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Asks nobody yet.
+     * Creates the reader; sends no query yet.
      *
-     * @param zone absolute
-     * @param servers by address, not by name
-     * @param epochTtlSeconds that the epochs' records must have
+     * @param zone the zone's absolute name
+     * @param servers the servers, by address, not by name
+     * @param epochTtlSeconds the TTL that the epochs' records must have
      */
     public AuthoritativeServers(Name zone, List<Endpoint> servers, int epochTtlSeconds) {
         this.zone = zone;
@@ -104,7 +104,7 @@ public final class AuthoritativeServers implements AutoCloseable {
         return readings;
     }
 
-    /** Asks nobody any more; what is under way ends at its limit. */
+    /** Sends no more queries; the queries under way end at their limit. */
     @Override
     public void close() {
         closed = true;

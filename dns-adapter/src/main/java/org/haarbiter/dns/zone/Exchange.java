@@ -19,13 +19,16 @@ import org.xbill.DNS.Rcode;
 import org.xbill.DNS.WireParseException;
 
 /**
- * Sends messages to one server and collects the replies, within a limit. Blocks the caller; no state, any thread. It doesn't
- * use dnsjava's resolvers: those end at the first datagram that carries the right number, so a forged reply would shut out
- * the true one, and their timers are coarse.
+ * Sends messages to one server and collects the replies, within a limit. Blocks the caller; no state, any thread. It doesn't use
+ * dnsjava's resolvers. They stop at the first datagram with the right message ID, so a forged reply would shut out the true one.
+ * Their timers are also coarse.
  */
 public final class Exchange {
 
-    /** Datagrams above this are cut up on the way, and PowerDNS drops them: they go by TCP. */
+    /**
+     * The largest update that goes by UDP. Larger datagrams are fragmented on the way, and PowerDNS drops them, so those updates go by
+     * TCP.
+     */
     private static final int UDP_LIMIT_BYTES = 1_200;
 
     /** So many queries fit into the smallest of usual socket buffers. */
@@ -44,8 +47,9 @@ public final class Exchange {
     }
 
     /**
-     * Asks all at once and waits for all replies, in the order of the queries. A few go by UDP: what is lost is sent again, what is
-     * cut goes by TCP. Many go by TCP, since so many datagrams would fill a server's buffer and set off its rate limit.
+     * Sends all queries at once, and returns all replies in the order of the queries. A few queries go by UDP: lost queries are
+     * resent, truncated answers are fetched by TCP. Many queries go by TCP, since so many datagrams would fill a server's buffer and
+     * set off its rate limit.
      */
     public static List<Reply> query(Endpoint server, List<Outgoing> queries, long deadlineNanos) {
         if (queries.size() > UDP_AT_ONCE) {
@@ -140,7 +144,7 @@ public final class Exchange {
         return result;
     }
 
-    /** Which open message this answers; -1 for none. */
+    /** The index of the open message that the bytes answer; -1 for none. */
     private static int match(List<Outgoing> all, boolean[] done, byte[] wire) {
         for (int i = 0; i < all.size(); i++) {
             if (!done[i] && answers(all.get(i), wire)) {
@@ -158,7 +162,7 @@ public final class Exchange {
                 && out.message().getHeader().getOpcode() == ((wire[2] >> 3) & 0x0f);
     }
 
-    /** What the bytes say to this message; null where they are no reply to it, but a forger's, a late one, or garbage. */
+    /** Parses the bytes as a reply to this message; null if they are a forged reply, a late reply, or garbage. */
     static @Nullable Reply reply(Outgoing out, byte[] wire) {
         Message reply = answers(out, wire) ? parse(wire) : null;
         // BIND leaves the question out of some refusals; where there is one it must be ours.
@@ -181,8 +185,8 @@ public final class Exchange {
     }
 
     /**
-     * A server that doesn't know the key can't sign its refusal, so a refusal ends the waiting. Any other unsigned reply
-     * doesn't: the true one may be on its way.
+     * True if an unsigned reply is a refusal. A server that doesn't know the key can't sign its refusal, so a refusal ends the
+     * waiting. Any other unsigned reply doesn't: the true reply may be on its way.
      */
     private static boolean isUnsignedRefusal(Reply reply) {
         Message message = reply.message();

@@ -7,12 +7,12 @@ import org.xbill.DNS.SOARecord;
 /** How long resolvers keep "no such name". */
 public final class NegativeTtl {
 
-    /** It should not outlive a switch by more than this. */
+    /** The longest advisable negative TTL: "no such name" should not outlive a switch by more than this. */
     private static final long MOST_SECONDS = 5;
 
     private NegativeTtl() {}
 
-    /** What to do where it is too long, as a sentence; null where it isn't. */
+    /** A warning with its remedy if the negative TTL is too long, as a sentence; otherwise null. */
     public static @Nullable String warning(Name zone, SOARecord soa) {
         // RFC 2308 5: the smaller of the two counts.
         long negative = Math.min(soa.getMinimum(), soa.getTTL());

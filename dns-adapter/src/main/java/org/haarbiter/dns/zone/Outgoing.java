@@ -18,7 +18,7 @@ public record Outgoing(
         @Nullable TSIG key,
         @Nullable TSIGRecord signature) {
 
-    /** Without a signature; any reply to it counts. */
+    /** Wraps a message without a signature; any reply to it counts. */
     public static Outgoing unsigned(Message message) {
         return new Outgoing(message, message.toWire(), null, null);
     }

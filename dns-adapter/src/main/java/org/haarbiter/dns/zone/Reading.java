@@ -17,11 +17,11 @@ import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
 /**
- * What one server, or one file, says of a group.
+ * The records of a group on one server, or in one file, compared with the wanted records.
  *
- * @param state as for the operator
- * @param detail a sentence; empty when it matches
- * @param differences name by name
+ * @param state the state as the operator sees it
+ * @param detail a sentence; empty if the records match
+ * @param differences the differences, name by name
  * @param held the epoch; null where there was no usable answer to that question
  * @param failed the reply that made the reading unusable; null where there was none
  */
@@ -36,15 +36,15 @@ public record Reading(
         differences = List.copyOf(differences);
     }
 
-    /** Nothing usable came back. */
+    /** A reading for the case that nothing usable came back. */
     public static Reading failed(String detail, @Nullable Reply reply) {
         return new Reading(ServerReading.State.UNREACHABLE, detail, List.of(), null, reply);
     }
 
     /**
-     * Compares what stands there with what is wanted.
+     * Compares the existing records with the wanted records.
      *
-     * @param answers the records that stand at a name in answer to a type, a CNAME instead of them where there is one
+     * @param answers gives the records of a name and type, or instead a CNAME if the name has one
      */
     public static Reading of(ZoneRecords wanted, Function<RecordSet, List<Record>> answers) {
         List<Difference> differences = new ArrayList<>();

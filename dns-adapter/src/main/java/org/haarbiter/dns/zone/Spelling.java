@@ -15,16 +15,16 @@ public final class Spelling {
 
     private Spelling() {}
 
-    /** With small letters and a final dot. */
+    /** The name in lower case, with a final dot. */
     public static String absolute(String name) {
         return name.toLowerCase(Locale.ROOT) + (name.endsWith(".") ? "" : ".");
     }
 
     /**
-     * What is wrong with a domain name, in one line or none.
+     * The mistake in a domain name, in one line or none.
      *
-     * @param key of the settings
-     * @param name with a final dot
+     * @param key the key in the settings
+     * @param name the name, with a final dot
      */
     public static List<String> nameMistakes(String key, String name) {
         if (name.equals(".")) {
@@ -38,7 +38,7 @@ public final class Spelling {
         }
     }
 
-    /** What is wrong with a server's address, in one line or none. */
+    /** The mistake in a server's address, in one line or none. */
     public static List<String> addressMistakes(String key, Endpoint server) {
         return Address.toByteArray(server.host(), Address.IPv4) != null
                         || Address.toByteArray(server.host(), Address.IPv6) != null
@@ -47,7 +47,7 @@ public final class Spelling {
                         + " looked up in DNS at the moment when DNS is being changed)");
     }
 
-    /** What is wrong with the list of servers that resolvers may ask, one line each. */
+    /** The mistakes in the list of servers that resolvers may ask, one line each. */
     public static List<String> authoritativeServersMistakes(List<Endpoint> servers) {
         List<String> mistakes = new ArrayList<>();
         Set<Endpoint> seen = new HashSet<>();
@@ -60,7 +60,7 @@ public final class Spelling {
         return mistakes;
     }
 
-    /** One line where there is none: at least one must be asked for the read-back to mean anything. */
+    /** One mistake if the list of servers is empty: the read-back means nothing unless at least one server is asked. */
     public static List<String> noServersMistakes(List<Endpoint> servers) {
         return servers.isEmpty()
                 ? List.of("authoritative-servers: empty (must list every server of the zone, as ADDRESS:PORT)")

@@ -21,13 +21,13 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Message;
 
 /**
- * Messages that are sent one behind the other on one connection, without waiting for the answers in between, which may come in any
- * order (RFC 7766, 6.2.1.1). Reads and writes at the same time: a server that stops reading until its answers are taken away would
- * else stop both. For one thread, once.
+ * Sends messages one behind the other on one connection, without waiting for answers in between. The answers may come in any order
+ * (RFC 7766, 6.2.1.1). It reads and writes at the same time: otherwise a server that stops reading until its answers are taken
+ * would block both sides. For one thread, once.
  */
 final class TcpExchange {
 
-    /** Of messages whose answers are awaited, each needs a number of its own, of 65,536. */
+    /** The most messages that await an answer. Each needs an ID of its own, out of 65,536. */
     private static final int MOST_AWAITED = 10_000;
 
     private final InetSocketAddress server;
@@ -46,10 +46,11 @@ final class TcpExchange {
     }
 
     /**
-     * One reply a message, in their order. Messages that are too large for DNS aren't sent.
+     * Sends the messages, and returns one reply a message, in their order. Messages that are too large for DNS aren't sent.
      *
-     * @param again whether what a closed connection left without an answer is sent on a new one, as long as each brings some
-     * @param firstNanos when to give up where nothing has come by then
+     * @param again whether messages that a closed connection left unanswered are resent on a new one, as long as each connection
+     *     brings some answers
+     * @param firstNanos when to give up if no answer has come by then
      */
     List<Reply> run(boolean again, long firstNanos, long deadlineNanos) {
         Reply without = null;
@@ -147,7 +148,7 @@ final class TcpExchange {
         }
     }
 
-    /** Puts whole messages into what is written next, as many as there is room and are numbers for. */
+    /** Puts whole messages into the write buffer, as long as there is room and their IDs are free. */
     private void fill() {
         if (out.hasRemaining()) {
             return;

@@ -23,18 +23,21 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.TSIG;
 import org.xbill.DNS.Type;
 
-/** Asks one server what it says, and compares. Blocks the caller, within a limit; no state, any thread. */
+/**
+ * Asks one server for its records, and compares them with the wanted records. Blocks the caller, within a limit; no state, any
+ * thread.
+ */
 public final class ZoneReader {
 
     /** The size that passes everywhere without being cut (DNS Flag Day 2020). */
     private static final int EDNS_BYTES = 1_232;
 
-    /** Sent at once; each needs a random number of its own, of 65,536. */
+    /** The most queries that are sent at once; each needs a random ID of its own, out of 65,536. */
     private static final int MOST_QUERIES = 20_000;
 
     /**
-     * For local use (RFC 6891 9): a server of ours that has other answers for the clients of some regions gives the usual one, which its
-     * secondaries hold. Other servers pass over it, as they must over any that they don't know (RFC 6891 6.1.2).
+     * An EDNS option for local use (RFC 6891 9). It makes a server of ours give the usual answer, which its secondaries hold, instead
+     * of a regional answer. Other servers ignore it, as they must ignore any unknown option (RFC 6891 6.1.2).
      */
     public static final int OPTION_USUAL_ANSWER = 65_001;
 
@@ -43,7 +46,7 @@ public final class ZoneReader {
     private ZoneReader() {}
 
     /**
-     * The epochs and all names of groups, in as few round trips as can be.
+     * Reads the epochs and all names of groups, in as few round trips as possible.
      *
      * @param key signs the queries, and only replies signed with it count; null for none
      * @param deadlineNanos on {@link System#nanoTime}
@@ -95,7 +98,7 @@ public final class ZoneReader {
     /**
      * A query to an authoritative server: no recursion asked for, so a resolver that stands there by mistake shows itself.
      *
-     * @param numbers of queries on the same way; this one gets another, and adds it
+     * @param numbers the IDs of the queries on the same socket; this query gets another ID, which is added
      */
     public static Outgoing query(Name name, int type, Set<Integer> numbers, @Nullable TSIG key) {
         Message query = Message.newQuery(Record.newRecord(name, type, DClass.IN));

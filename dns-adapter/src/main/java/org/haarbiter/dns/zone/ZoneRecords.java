@@ -20,7 +20,7 @@ import org.xbill.DNS.TextParseException;
 import org.xbill.DNS.Type;
 import org.xbill.DNS.Update;
 
-/** What the zone shall say of one group, as records: checked once, used for the update and for the comparison. */
+/** The wanted records of one group: checked once, used for the update and for the comparison. */
 public final class ZoneRecords {
 
     /** The types that belong to us at an address name; all others there are somebody else's and stay. */
@@ -28,7 +28,7 @@ public final class ZoneRecords {
 
     /** One address name. Each set holds addresses in the servers' own spelling. */
     public record AddressRecords(Name name, TreeSet<String> v4, TreeSet<String> v6, int ttlSeconds) {
-        /** Those of one type. */
+        /** The addresses of one record type. */
         public TreeSet<String> of(int type) {
             return type == Type.A ? v4 : v6;
         }
@@ -38,12 +38,12 @@ public final class ZoneRecords {
     public record RecordSet(Name name, int type) {}
 
     /**
-     * What a zone holds for a group.
+     * The state that a zone holds for a group.
      *
-     * @param text of the epoch's record; null where there is none
-     * @param absent which of the names' addresses were seen not to exist. Deleting them all the same costs BIND a third of the time
-     *     of a large update. Whoever else adds some must either be at another epoch, which the update's condition excludes, or do it
-     *     by hand, which the read-back shows
+     * @param text the text of the epoch's record; null if there is none
+     * @param absent the address record sets that were seen not to exist. Deleting them anyway costs BIND a third of the time of a
+     *     large update. Another writer that adds some is either at another epoch, which the update's condition excludes, or works by
+     *     hand, which the read-back shows
      */
     public record Held(@Nullable String text, long epoch, Set<RecordSet> absent) {
         /** Copies the set. */
@@ -64,7 +64,7 @@ public final class ZoneRecords {
             }
         }
 
-        /** There is an epoch, and it is newer than the other. */
+        /** True if there is an epoch, and it is newer than the other. */
         public boolean newerThan(long other) {
             return text != null && epoch > other;
         }
@@ -79,9 +79,9 @@ public final class ZoneRecords {
     /**
      * Checks names and addresses.
      *
-     * @param zone absolute
-     * @param epochTtlSeconds of the record that holds the epoch
-     * @throws IllegalArgumentException naming what can't stand in the zone
+     * @param zone the zone's absolute name
+     * @param epochTtlSeconds the TTL of the record that holds the epoch
+     * @throws IllegalArgumentException naming the value that the zone can't hold
      */
     public ZoneRecords(Name zone, WantedNames wanted, int epochTtlSeconds) {
         this.zone = zone;
@@ -148,29 +148,29 @@ public final class ZoneRecords {
         return ADDRESS_TYPES;
     }
 
-    /** Where the epoch stands. */
+    /** The name of the record that holds the epoch. */
     public Name epochName() {
         return epochName;
     }
 
-    /** The wanted one. */
+    /** The wanted epoch. */
     public long epoch() {
         return epoch;
     }
 
-    /** Of the record that holds the epoch. */
+    /** The TTL of the record that holds the epoch. */
     public int epochTtlSeconds() {
         return epochTtlSeconds;
     }
 
-    /** All address names, in the order of the wish. */
+    /** All address names, in the order of the wanted names. */
     public List<AddressRecords> names() {
         return names;
     }
 
     /**
-     * Adds to a message what replaces everything at once, on the condition that the zone still holds the given epoch. Deleting
-     * and adding stand in one message: a resolver that asks in between must never get, and keep, a "no such name".
+     * Adds the changes that replace all records at once, on the condition that the zone still holds the given epoch. Deleting and
+     * adding are in one message: a resolver that asks in between must never get, and keep, a "no such name".
      */
     public void addTo(Update update, Held held) {
         if (held.text() == null) {
@@ -193,7 +193,7 @@ public final class ZoneRecords {
         update.add(new TXTRecord(epochName, DClass.IN, epochTtlSeconds, Long.toString(epoch)));
     }
 
-    /** What the zone holds once the update was applied. */
+    /** The state that the zone holds once the update is applied. */
     public Held applied() {
         Set<RecordSet> absent = new HashSet<>();
         for (AddressRecords name : names) {
@@ -225,12 +225,15 @@ public final class ZoneRecords {
         return bytes;
     }
 
-    /** A record without its data: labels, pointer, type, class, TTL and length. */
+    /** The size of a record without its data: labels, pointer, type, class, TTL and length. */
     private int ownerBytes(Name name) {
         return name.length() - zone.length() + 2 + 10;
     }
 
-    /** True where one message can't hold both: the second would delete what the first adds. */
+    /**
+     * True if this group uses one of the other names. One message can't hold both groups: the second would delete the records that the
+     * first adds.
+     */
     public boolean sharesNames(Set<Name> others) {
         return others.contains(epochName) || names.stream().anyMatch(name -> others.contains(name.name()));
     }

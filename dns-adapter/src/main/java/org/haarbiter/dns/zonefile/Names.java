@@ -27,12 +27,15 @@ import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.TextParseException;
 import org.xbill.DNS.Type;
 
-/** What stands in the arbiter's block of a file. Hosts files know no TTL: there every name has the one that is wanted. For one thread. */
+/**
+ * The names in the arbiter's block of a file. Hosts files have no TTL: there every name counts as having the wanted TTL. For one
+ * thread.
+ */
 final class Names {
 
     private static final String EPOCH = "# epoch ";
 
-    /** RFC 1035 section 3.3.13, for secondaries and for how long "no such name" is kept. */
+    /** The SOA record's timers (RFC 1035 section 3.3.13): for secondaries, and for how long "no such name" is kept. */
     private static final int REFRESH_SECONDS = 3_600;
 
     private static final int RETRY_SECONDS = 600;
@@ -108,7 +111,7 @@ final class Names {
                 .add(record);
     }
 
-    /** What stands here of a group, compared with what is wanted of it. */
+    /** A group's records in this block, compared with the wanted records. */
     Reading reading(ZoneRecords wanted) {
         return Reading.of(wanted, set -> standing(set, wanted));
     }
@@ -132,7 +135,7 @@ final class Names {
         return withTtl;
     }
 
-    /** Puts a group's names in the place of what stands here. */
+    /** Replaces a group's names in this block with the wanted names. */
     void put(ZoneRecords wanted) {
         wanted.allNames().forEach(records::remove);
         add(new TXTRecord(wanted.epochName(), DClass.IN, wanted.epochTtlSeconds(), Long.toString(wanted.epoch())));

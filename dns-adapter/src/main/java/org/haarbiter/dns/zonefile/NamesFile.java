@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 
 /**
- * A file with a block of the arbiter's in it, between two lines that say so; what stands outside of it stays, line for line. Each
- * change is a new file in the place of the old one. Thread-safe.
+ * A file with a block of the arbiter's between two marker lines. The text outside the block stays, line for line. Each change
+ * replaces the old file with a new one. Thread-safe.
  */
 final class NamesFile {
 
@@ -37,7 +37,10 @@ final class NamesFile {
     private static final long LOOK_NANOS = 2_000_000;
     private static final Set<PosixFilePermission> READABLE_BY_ALL = PosixFilePermissions.fromString("rw-r--r--");
 
-    /** A process's locks on a file don't keep its own threads apart. One entry a file that the settings name. */
+    /**
+     * The locks between this process's threads, one for each file that the settings name. A process's file locks don't keep its own
+     * threads apart.
+     */
     private static final ConcurrentHashMap<Path, ReentrantLock> THREADS = new ConcurrentHashMap<>();
 
     private final Path given;
@@ -62,7 +65,7 @@ final class NamesFile {
     /** The whole file. */
     private record Content(List<String> before, List<String> block, List<String> after) {}
 
-    /** What is done with the names while nobody else writes: true where they are to be written. */
+    /** A change to the names, made while nobody else writes. It returns true if the names are to be written. */
     interface Change {
         boolean apply(Names names);
     }
@@ -73,9 +76,9 @@ final class NamesFile {
     }
 
     /**
-     * Reads, changes and writes, alone among all processes that use this file with this class.
+     * Reads, changes and writes the file, excluding all other processes that use this file with this class.
      *
-     * @return whether it was written
+     * @return whether the file was written
      */
     boolean change(Change change, long deadlineNanos) throws IOException {
         Path file = file();
@@ -116,7 +119,7 @@ final class NamesFile {
         }
     }
 
-    /** Where it really stands: a rename in the place of a link would leave the file that it leads to as it is. */
+    /** The file's real path. A rename onto a link would leave the link's target unchanged. */
     private Path file() throws IOException {
         if (Files.exists(given)) {
             return given.toRealPath();
@@ -124,7 +127,7 @@ final class NamesFile {
         return directory(given).toRealPath().resolve(given.getFileName());
     }
 
-    /** Begins with a dot: programs that read all files of a directory leave it out. */
+    /** The path of a helper file beside the file. Its name begins with a dot, so programs that read all files of a directory skip it. */
     private static Path beside(Path file, String what) {
         return file.resolveSibling("." + file.getFileName() + "." + what);
     }
@@ -197,7 +200,7 @@ final class NamesFile {
         return directory;
     }
 
-    /** Who could read the old file can read the new one. */
+    /** Gives the new file the old file's owner, group and permissions, so that all its readers keep their access. */
     private static void likeBefore(Path file, Path fresh) throws IOException {
         PosixFileAttributeView view = Files.getFileAttributeView(fresh, PosixFileAttributeView.class);
         if (!Files.exists(file)) {
@@ -227,7 +230,7 @@ final class NamesFile {
         view.setPermissions(before.permissions());
     }
 
-    /** A sentence for whoever can't be asked what an exception is called. */
+    /** The exception as a sentence for an operator, who needn't know the names of exceptions. */
     String words(IOException e) {
         if (e instanceof AccessDeniedException) {
             return given + ": permission denied for " + e.getMessage()
@@ -239,7 +242,7 @@ final class NamesFile {
         return given + ": " + e.getMessage();
     }
 
-    /** Why it couldn't be written, found out without writing it; null where nothing speaks against it. */
+    /** The reason why the file couldn't be written, found without writing it; null if none is found. */
     @Nullable
     String problem() {
         try {

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Tells whoever reads the file that it has changed. One run at a time; any thread. */
+/** The command that tells the file's reader that the file has changed. One run at a time; any thread. */
 final class ReloadCommand {
 
     private static final int QUOTED_BYTES = 300;
@@ -19,7 +19,7 @@ final class ReloadCommand {
     private final Duration limit;
 
     /**
-     * Runs nothing yet.
+     * Creates the command; runs nothing yet.
      *
      * @param command program and arguments; empty for nothing to run
      */
@@ -28,7 +28,7 @@ final class ReloadCommand {
         this.limit = limit;
     }
 
-    /** Why it didn't end well, as a sentence; null where it did. */
+    /** Runs the command. Returns the reason for its failure, as a sentence; null if it succeeded. */
     synchronized @Nullable String run() {
         if (command.isEmpty()) {
             return null;
@@ -84,7 +84,7 @@ final class ReloadCommand {
         }
     }
 
-    /** Why it couldn't be run, found out without running it; null where nothing speaks against it. */
+    /** The reason why the command couldn't be run, found without running it; null if none is found. */
     @Nullable
     String problem() {
         if (command.isEmpty()) {

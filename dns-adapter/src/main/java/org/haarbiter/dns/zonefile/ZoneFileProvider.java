@@ -22,9 +22,9 @@ import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
 /**
- * Names in a file that this process can write. The file is replaced whole, so a reader sees the names of before or of after; it is never
- * taken back to an older epoch, and of several processes that write it at the same time each sees what the one before wrote. Only a
- * leader publishes: masters that don't share the file each write their own while they lead.
+ * Names in a file that this process can write. The file is replaced whole, so a reader sees either the old or the new names. It
+ * never goes back to an older epoch. If several processes write it at the same time, each sees the previous writer's changes. Only
+ * a leader publishes: masters that don't share the file each write their own while they lead.
  *
  * <p>Thread-safe. Calls block the caller for their limit, and for that of the reload command.
  */
@@ -38,12 +38,12 @@ public final class ZoneFileProvider implements DnsProvider {
     private final ReloadCommand reload;
     private final AuthoritativeServers servers;
 
-    /** Something was written, perhaps by the process that was here before, and whoever reads the file hasn't been told. */
+    /** True if the file was written, perhaps by an earlier process, and its reader hasn't been told. */
     private final AtomicBoolean reloadDue = new AtomicBoolean(true);
 
     private volatile boolean closed;
 
-    /** Neither reads nor writes yet. */
+    /** Creates the provider; neither reads nor writes yet. */
     public ZoneFileProvider(ZoneFileSettings settings) {
         this(settings, Clock.systemUTC());
     }
@@ -73,8 +73,8 @@ public final class ZoneFileProvider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>All groups are one write, and one run of the reload command. Where that fails the names stand in the file, and the outcome
-     * is {@link Result#UNKNOWN}: asked again, it is run again.
+     * <p>All groups take one write, and one run of the reload command. If the command fails, the names are in the file, and the
+     * outcome is {@link Result#UNKNOWN}. The next call runs the command again.
      */
     @Override
     public List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
@@ -186,7 +186,7 @@ public final class ZoneFileProvider implements DnsProvider {
         }
     }
 
-    /** Whether the file could be written and the reload command run, without doing either. */
+    /** Checks that the file could be written and the reload command run, without doing either. */
     @Override
     public List<String> warnings(WantedNames wanted, Duration limit) {
         List<String> warnings = new ArrayList<>();
@@ -198,7 +198,7 @@ public final class ZoneFileProvider implements DnsProvider {
         return warnings;
     }
 
-    /** The file stays as it is. */
+    /** Closes the provider; the file stays as it is. */
     @Override
     public void close() {
         closed = true;

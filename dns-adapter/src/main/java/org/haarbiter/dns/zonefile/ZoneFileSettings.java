@@ -10,15 +10,15 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file that holds names.
+ * The settings for a file that holds names.
  *
- * @param zone what all names end in, e.g. {@code db.example.}; a missing final dot is added
- * @param file may be missing, its directory not. What stands in it outside of the arbiter's block stays
- * @param format how it is written
- * @param soa {@code PRIMARY-NAME-SERVER HOSTMASTER} for a block that begins with an SOA record of its own, whose serial number grows
- *     with each change; null for none. Of zone files only
+ * @param zone the suffix of all names, e.g. {@code db.example.}; a missing final dot is added
+ * @param file the file; it may be missing, but its directory must exist. Text outside the arbiter's block stays
+ * @param format the file's format
+ * @param soa {@code PRIMARY-NAME-SERVER HOSTMASTER} for a block that begins with an SOA record of its own, whose serial number
+ *     grows with each change; null for none. For zone files only
  * @param reloadCommand run after each change, without a shell; empty for none
- * @param reloadLimitMillis after which the command is killed, 10 to 60000
+ * @param reloadLimitMillis the time after which the command is killed, 10 to 60000
  * @param authoritativeServers asked in the read-back besides the file, by address; empty for none
  */
 public record ZoneFileSettings(
@@ -35,7 +35,7 @@ public record ZoneFileSettings(
     public enum Format {
         /** {@code ADDRESS NAME}, as in {@code /etc/hosts}: for dnsmasq, CoreDNS' plugin hosts, or the hosts of applications. */
         HOSTS,
-        /** Records, RFC 1035 section 5: for what reads zone files. */
+        /** Records as in RFC 1035 section 5: for programs that read zone files. */
         ZONE
     }
 

@@ -4,16 +4,16 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.words.Goal;
 import org.jspecify.annotations.Nullable;
 
-/** How many replicas the open server's commits wait for: as it was set, or was seen to be. One thread. */
+/** The number of replicas that the open server's commits wait for, as it was set or observed. One thread. */
 final class Acknowledgers {
     private final Dialogue dialogue;
     private int set;
     private long setNanos;
 
-    /** The first heartbeat that tells a leader that commits wait for less than the goal says; 0 while they don't. */
+    /** The first heartbeat that tells a leader that commits wait for fewer replicas than the goal says; 0 while they wait for enough. */
     private long fewerSequence;
 
-    /** How many they waited for when that heartbeat was due. */
+    /** The number of replicas that commits waited for when the heartbeat fewerSequence was due. */
     private int fewest;
 
     Acknowledgers(Dialogue dialogue) {
@@ -26,9 +26,9 @@ final class Acknowledgers {
     }
 
     /**
-     * How many commits wait for, and will until the next answer.
+     * The number of acknowledgements that commits wait for, now and until the next answer.
      *
-     * @param shown what opening did shows in the look
+     * @param shown true if the probe shows the effect of opening the server
      * @param running the step that is under way
      */
     int required(Observation server, boolean shown, @Nullable Step running) {
@@ -37,8 +37,8 @@ final class Acknowledgers {
     }
 
     /**
-     * Commits wait for less than the goal says, and no leader has answered since it could know. Before they wait again, the log
-     * must say that they didn't, or a proof would count on it.
+     * True if commits wait for fewer replicas than the goal says, and no leader has answered since it could know that. Before commits
+     * wait again, the log must record that they didn't, or a proof would rely on their waiting.
      */
     boolean fewerUntold(Observation server, Goal wish) {
         if (!server.writable() || server.acknowledgersRequired() >= wish.acknowledgers()) {
@@ -52,7 +52,7 @@ final class Acknowledgers {
         return !dialogue.answered(fewerSequence);
     }
 
-    /** Somebody else may have changed the open server's; nothing is under way. */
+    /** Notices whether somebody else has changed the number on the open server. Called while no step is under way. */
     void noticeDrift(Observation now, Goal wish, long began, Drifts drifts) {
         if (began <= setNanos) {
             return;

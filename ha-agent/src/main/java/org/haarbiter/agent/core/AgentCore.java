@@ -18,12 +18,12 @@ import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An agent's mind. It takes in what the engine sees and what the leader wants, and says which command the engine needs next.
- * Confined to one thread, but for {@link #permitted}, {@link #permissionNanos} and {@link #patienceNanos}. Times are monotonic nanoseconds of
- * this machine.
+ * The agent's decision logic. It takes the engine's observations and the leader's goal, and says which command the engine needs
+ * next. Confined to one thread, except for {@link #permitted}, {@link #permissionNanos} and {@link #patienceNanos}. Times are
+ * monotonic nanoseconds of this machine.
  */
 public final class AgentCore {
-    /** In place of the run of a server whose history was whole: it has lost something since. */
+    /** Marks a server that has lost something. It replaces the ID of the server process whose history was whole. */
     public static final String LOST = "lost";
 
     private final Identity identity;
@@ -43,12 +43,12 @@ public final class AgentCore {
     /** The server as it was last seen; null while this agent has never reached it, so that nothing can be judged or commanded. */
     private @Nullable Observation seen;
 
-    /** Why it was never reached; null before the first look, and once it was. */
+    /** The observation that says why the server was never reached; null before the first probe, and once the server was reached. */
     private @Nullable Observation unreached;
 
     private long seenNanos = Long.MIN_VALUE;
 
-    /** When the newest step ended that looked by itself: a look that began before it is older, however late it ends. */
+    /** The end of the newest step that probed the server itself. A probe that began earlier counts as older, however late it ends. */
     private long shownNanos = Long.MIN_VALUE;
 
     private @Nullable Goal goal;
@@ -58,14 +58,14 @@ public final class AgentCore {
     private String surplus = "";
 
     /**
-     * A new agent.
+     * Creates the core of a new agent.
      *
-     * @param session drawn anew at each start
-     * @param knownEpoch the newest epoch that an earlier agent of this member accepted; 0 where it never was adopted
-     * @param heldUntilNanos when the permission ends that an earlier agent held when it stopped in good order;
-     *     {@link Long#MIN_VALUE} where it isn't known
-     * @param wholeInstance the run of the server of which an earlier agent knew that it held everything it ever acknowledged; empty for none,
-     *     {@link #LOST} where one has lost something
+     * @param session a number that is drawn anew at each start
+     * @param knownEpoch the newest epoch that an earlier agent of this member accepted; 0 if the member was never adopted
+     * @param heldUntilNanos the end of the lease that an earlier agent held when it stopped in good order;
+     *     {@link Long#MIN_VALUE} if it isn't known
+     * @param wholeInstance the server process that an earlier agent knew to hold everything it ever acknowledged; empty for none,
+     *     {@link #LOST} if the server has lost something
      */
     public AgentCore(
             Identity identity,
@@ -94,9 +94,9 @@ public final class AgentCore {
     // The server.
 
     /**
-     * The engine has looked at the server.
+     * Takes the result of the engine's probe of the server.
      *
-     * @param began when the look began: what happened after it may not show
+     * @param began when the probe began: later events may not show in it
      */
     public void observed(Observation observation, long began) {
         if (observation.instance().isEmpty()) {
@@ -107,7 +107,11 @@ public final class AgentCore {
         }
     }
 
-    /** @param shows from when on the server's own doings would show in it */
+    /**
+     * Takes an observation of the server, from a probe or from a step.
+     *
+     * @param shows the time up to which the effects of finished steps show in the observation
+     */
     private void observed(Observation observation, long began, long shows) {
         Observation before = seen;
         if (observation.instance().equals(deadInstance) && observation.state() != ServerState.DEAD) {
@@ -153,13 +157,13 @@ public final class AgentCore {
         }
     }
 
-    /** The process that was there can't write any more. */
+    /** Records that the previous server process can't write any more. */
     private void closed() {
         steps.dead();
         lease.forget();
     }
 
-    /** The server's process has ended or is ending; said by the process watch, before any look could tell. */
+    /** Records that the server's process has ended or is ending. The process watch reports this before any probe could tell. */
     public void died(String instance, String evidence) {
         Observation last = seen;
         if (last == null || !last.instance().equals(instance) || deadInstance.equals(instance)) {
@@ -173,22 +177,22 @@ public final class AgentCore {
     }
 
     /**
-     * The server was looked at; before that there is nothing to tell. Where it wasn't reached, the masters are told why: see
-     * {@link Sighting#reached}.
+     * True once the server was probed; before that there is nothing to report. If the server wasn't reached, the masters are told why:
+     * see {@link Sighting#reached}.
      */
     public boolean looked() {
         return seen != null || unreached != null;
     }
 
-    /** Why the server was never reached since this agent's start; null where it was, or nobody has looked yet. */
+    /** The reason why the server was never reached since this agent's start; null if it was reached, or wasn't probed yet. */
     public @Nullable String unreachedBecause() {
         Observation last = unreached;
         return last == null ? null : last.detail();
     }
 
     /**
-     * With the heartbeat that is due, the server must be looked at. While all is as it shall be, only with every second one: a
-     * look costs more than a heartbeat, and the end of the process is noticed without.
+     * True if the server must be probed with the heartbeat that is due. While all is as it shall be, only every second heartbeat has a
+     * probe. A probe costs more than a heartbeat, and the end of the process is noticed without a probe.
      */
     public boolean lookDue() {
         return !atRest() || dialogue.sequence() % 2 == 0;
@@ -211,17 +215,17 @@ public final class AgentCore {
         return there && steps.rest();
     }
 
-    /** What the next agent of this member must know of the server's history; empty where it may keep what it knows. */
+    /** The state of the server's history that this member's next agent must know; empty if that agent may keep what it knows. */
     public String wholeHistory() {
         return history.told(seen);
     }
 
-    /** What only this server held was saved; a sentence for the switch log. */
+    /** Records that the data which only this server held was saved. The sentence is for the switch log. */
     public void surplusKept(String sentence) {
         surplus = sentence;
     }
 
-    /** How the server may be used, but for the permission, which ends by the clock: {@link #permitted}. Null before the first look. */
+    /** The server's health, without the lease, which ends by the clock: see {@link #permitted}. Null before the first probe. */
     public @Nullable ServerHealth health() {
         Observation server = seen;
         return server == null ? null : ServerHealth.of(server, seenNanos, goal, steps, history);
@@ -229,14 +233,14 @@ public final class AgentCore {
 
     // The masters.
 
-    /** Something changed since the last heartbeat that a leader may be waiting for: the next one shouldn't wait for its time. */
+    /** True if something has changed since the last heartbeat that a leader may be waiting for. The next heartbeat should then go early. */
     public boolean tellsMore() {
         return told.lacks(sighting(), awaited(), seenNanos);
     }
 
     /**
-     * A switch waits for what this server holds, or for what it hears of its stream: it must be looked at again as soon as a look has
-     * ended.
+     * True if a switch waits for this server's position, or for what the server hears of its stream. The server must then be probed
+     * again as soon as a probe has ended.
      */
     public boolean awaited() {
         Goal wish = goal;
@@ -245,7 +249,7 @@ public final class AgentCore {
                         || (wish.role() == Role.SEALED && traits.positionKind().streamed()));
     }
 
-    /** The next heartbeat; it must be sent at once: to every master where it is due, else to the leader at least. */
+    /** The next heartbeat, which must be sent at once. A heartbeat that is due goes to every master, an early one at least to the leader. */
     public Heartbeat heartbeat(long nowNanos) {
         long sequence = dialogue.beat(nowNanos);
         Sighting now = sighting();
@@ -254,9 +258,9 @@ public final class AgentCore {
     }
 
     /**
-     * A leader's answer. What is older than what was accepted before, or meant for another session, changes nothing.
+     * Takes a leader's answer. An answer that is older than the last accepted answer, or meant for another session, changes nothing.
      *
-     * @param nowNanos a look that begins from now on shows what the server did after this answer
+     * @param nowNanos the present time; a probe that begins from now on shows what the server did after this answer
      */
     public void answered(Answer answer, long nowNanos) {
         Goal wish = answer.goal();
@@ -303,9 +307,9 @@ public final class AgentCore {
     }
 
     /**
-     * The agent of another member asks for a permission. The answer must be sent at once.
+     * Answers another member's agent that asks for a lease. The answer must be sent at once.
      *
-     * @param at whether it is known to be at a host
+     * @param at tests whether the asking agent is known to be at a given host
      */
     public PeerAnswer asked(PeerRequest request, Predicate<String> at, long nowNanos) {
         Observation server = seen;
@@ -321,9 +325,9 @@ public final class AgentCore {
     }
 
     /**
-     * Asks every peer for a permission, where the leader's is running out: with the heartbeat that is due.
+     * Makes a request to every peer for a lease, if the leader's lease is running out. Called with the heartbeat that is due.
      *
-     * @return what must be sent to all {@link Goal#peers} at once; null where nobody need be asked
+     * @return the request, which must be sent to all {@link Goal#peers} at once; null if no peer need be asked
      */
     public @Nullable PeerRequest peerRequest(long nowNanos) {
         Goal wish = goal;
@@ -351,21 +355,21 @@ public final class AgentCore {
         return lease.allows(epoch, nowNanos);
     }
 
-    /** How long {@link #permitted} goes on to be true of some epoch, in ns, if nobody answers any more; 0 where it isn't. Any thread. */
+    /** How long {@link #permitted} stays true for some epoch without a further answer, in ns; 0 if it isn't true now. Any thread. */
     public long permissionNanos(long nowNanos) {
         return lease.leftNanos(nowNanos);
     }
 
     /**
-     * How long the server may still be told to close before it must be killed, in ns; 0 where no time is left for that. Nobody else is
-     * promoted before the end of its permission; where its commits wait for acknowledgements, not before it gets none any more. Any
+     * How long the server may still be told to close before it must be killed, in ns; 0 if no time is left. No other member is promoted
+     * before this server's lease ends. If its commits wait for acknowledgements, no other member is promoted before those stop. Any
      * thread.
      */
     public long patienceNanos(long nowNanos) {
         return fences.patienceNanos(nowNanos);
     }
 
-    /** When the permission ends under which the server may be left open at a stop; {@link Long#MIN_VALUE} where there is none. */
+    /** The end of the lease under which the server may be left open at a stop; {@link Long#MIN_VALUE} if there is none. */
     public long heldUntilNanos() {
         return fences.heldUntilNanos(goal);
     }
@@ -373,8 +377,8 @@ public final class AgentCore {
     // The commands.
 
     /**
-     * What the engine shall do now; null for nothing. A {@link Step.Fence} may come while another step runs; every other
-     * step only when none does. Each step that is returned must be ended by {@link #ended}.
+     * The step that the engine shall take now; null for none. A {@link Step.Fence} may come while another step runs; every other
+     * step comes only when none runs. Each step that is returned must be ended by {@link #ended}.
      *
      * @param wallMillis the wall clock, only to notice that the machine was suspended
      */
@@ -402,9 +406,9 @@ public final class AgentCore {
     }
 
     /**
-     * A step has succeeded, and has looked at the server after its work.
+     * Records that a step has succeeded, and has probed the server after its work.
      *
-     * @param began when the step began: an answer that came before is one that the look came after
+     * @param began when the step began; the probe counts as later than any answer that came before then
      */
     public void ended(Step step, Observation after, long began, long nowNanos) {
         ended(step, null, nowNanos);
@@ -417,10 +421,10 @@ public final class AgentCore {
     }
 
     /**
-     * The agent is about to end in good order; until another one starts nobody watches over the server.
+     * The fence that is needed before the agent stops in good order. Nobody watches over the server until another agent starts.
      *
-     * @return the fence that must be up before; null where the server can be left as it is: it takes no writes, or it does by a
-     *     permission that outlasts a restart of its agent, and the masters had a lease's time to hear that it is open
+     * @return the fence that must be up before the stop; null if the server can be left as it is. That holds if it takes no writes.
+     *     It also holds if its lease outlasts a restart of its agent, and the masters had a lease's time to hear that it is open
      */
     public Step.@Nullable Fence fenceBeforeStop(long nowNanos) {
         Observation server = seen;
@@ -429,9 +433,7 @@ public final class AgentCore {
                 : steps.beforeStop(server, seenNanos, goal, nowNanos);
     }
 
-    /**
-     * When, after now, {@link #next} may have something to say although nothing has happened; {@link Long#MAX_VALUE} for never.
-     */
+    /** The next time at which {@link #next} may have a step although nothing has happened; {@link Long#MAX_VALUE} for never. */
     public long deadlineNanos(long nowNanos) {
         Hold hold = steps.hold();
         long fence = hold.openEpoch() > 0 || hold.opening() ? lease.fenceNanos() : Long.MAX_VALUE;
@@ -441,7 +443,7 @@ public final class AgentCore {
         return Math.min(step, promises.endNanos(nowNanos));
     }
 
-    /** What the masters are told. */
+    /** The sighting that is reported to the masters. */
     public Sighting sighting() {
         Observation server = seen != null ? seen : unreached;
         if (server == null) {

@@ -3,14 +3,14 @@ package org.haarbiter.agent.core;
 /**
  * The times an agent works by.
  *
- * @param leaseSlackMillis the agent begins to fence itself this long before its lease ends, so that the fence is up in time
- * @param killMillis and kills a server that hasn't closed by then this long before, unless nobody is harmed by it
- * @param retryMillis how long after a failed command, or one whose effect doesn't show, it is given again
- * @param rebuildRetryMillis how long after a rebuild, whatever came of it, another one under the same epoch may begin
- * @param jumpMillis a wall clock that runs ahead of the monotonic one by this much means a suspended machine: the lease is over
+ * @param leaseSlackMillis the agent begins to fence this long before its lease ends, so that the fence is up in time
+ * @param killMillis the agent kills a server that is still open this long before the lease ends, unless that server harms nobody
+ * @param retryMillis the delay before a command is repeated that failed, or whose effect doesn't show
+ * @param rebuildRetryMillis the delay after a rebuild, whatever came of it, before another rebuild may begin under the same epoch
+ * @param jumpMillis if the wall clock runs ahead of the monotonic clock by this much, the machine was suspended: the lease is over
  * @param unansweredMillis how long a restarted agent leaves its open server open before a leader has confirmed it
  * @param leaseMillis how long a lease lasts
- * @param driftPerMille how much faster one clock may run than another, in thousandths: a promise lasts longer by it
+ * @param driftPerMille how much faster one clock may run than another, in thousandths: a promise lasts longer by this much
  */
 public record AgentLimits(
         int leaseSlackMillis,

@@ -1,6 +1,9 @@
 package org.haarbiter.agent.core;
 
-/** When the core last turned, by both clocks of this machine: the monotonic one stands still while the machine is suspended. One thread. */
+/**
+ * The time of the core's last turn, by both clocks of this machine. The monotonic clock stands still while the machine is
+ * suspended. One thread.
+ */
 final class Clocks {
     private final long jumpMillis;
     private long nanos = Long.MIN_VALUE;
@@ -10,7 +13,7 @@ final class Clocks {
         this.jumpMillis = limits.jumpMillis();
     }
 
-    /** The core turns now; true where the machine was suspended since it did last. */
+    /** Records a turn of the core; true if the machine was suspended since the last turn. */
     boolean turn(long nowNanos, long nowWallMillis) {
         boolean first = nanos == Long.MIN_VALUE;
         long ahead = first ? 0 : nowWallMillis - wallMillis - (nowNanos - nanos) / 1_000_000;
@@ -19,7 +22,7 @@ final class Clocks {
         return ahead > jumpMillis;
     }
 
-    /** The monotonic one; {@link Long#MIN_VALUE} before the first turn. */
+    /** The monotonic time of the last turn; {@link Long#MIN_VALUE} before the first turn. */
     long nanos() {
         return nanos;
     }

@@ -5,9 +5,9 @@ import org.haarbiter.words.Answer;
 import org.haarbiter.words.Goal;
 import org.jspecify.annotations.Nullable;
 
-/** Which heartbeats went out, and which of the answers count. One thread. */
+/** Tracks which heartbeats went out, and which of the answers count. One thread. */
 final class Dialogue {
-    /** Heartbeats whose answers may still come: more than a lease's worth at any profile. */
+    /** The number of heartbeats that are remembered for late answers: more than a lease's worth at any profile. */
     private static final int LIMIT = 256;
 
     private record Mark(long sequence, long nanos) {}
@@ -15,7 +15,7 @@ final class Dialogue {
     private final long session;
     private final ArrayDeque<Mark> sent = new ArrayDeque<>();
 
-    /** Answers of the accepted term that have come, with the time by which they had. */
+    /** The answers of the accepted term, each with the time by which it had come. */
     private final ArrayDeque<Mark> answers = new ArrayDeque<>();
 
     private long sequence;
@@ -23,7 +23,7 @@ final class Dialogue {
     private long term;
     private long lookAnswered;
 
-    /** The first heartbeat that told of the present process, or of its death: older ones were about something else. */
+    /** The first heartbeat that reported the present process, or its death. Older heartbeats were about something else. */
     private long processSequence;
 
     Dialogue(long session) {
@@ -58,7 +58,7 @@ final class Dialogue {
         return Long.MIN_VALUE;
     }
 
-    /** What was sent before gives no lease any more. */
+    /** Forgets the heartbeats sent so far, so that their answers give no lease. */
     void forgetSent() {
         sent.clear();
     }
@@ -73,7 +73,11 @@ final class Dialogue {
                 && (present == null || wish.epoch() >= present.epoch());
     }
 
-    /** @param nowNanos a look that begins from now on shows what the server did after this answer */
+    /**
+     * Records an accepted answer.
+     *
+     * @param nowNanos the present time; a probe that begins from now on shows what the server did after this answer
+     */
     void accepted(Answer answer, long nowNanos) {
         if (answer.goal().term() != term) {
             answers.clear();
@@ -84,7 +88,7 @@ final class Dialogue {
         add(answers, new Mark(answeredSequence, nowNanos));
     }
 
-    /** A look that has seen the server at work began then. */
+    /** Records the start time of a probe that has seen the server at work. */
     void looked(long beganNanos) {
         Mark answer = answers.peek();
         while (answer != null && answer.nanos() <= beganNanos) {
@@ -99,7 +103,7 @@ final class Dialogue {
         return lookAnswered;
     }
 
-    /** The leader whose goal was accepted last. */
+    /** The term of the leader whose goal was accepted last. */
     long term() {
         return term;
     }
@@ -110,14 +114,14 @@ final class Dialogue {
     }
 
     /**
-     * The accepted goal was meant for the present process. Whoever followed may have stopped counting when the one before ended: if it followed
-     * and acknowledged again, nobody would ask it what it holds.
+     * True if the accepted goal was meant for the present process. A replica may have stopped counting when its previous process ended.
+     * If it followed and acknowledged again, no leader would ask it for its position.
      */
     boolean aboutThisProcess() {
         return answeredSequence >= processSequence;
     }
 
-    /** A leader has answered this heartbeat or a later one. */
+    /** True if a leader has answered this heartbeat or a later one. */
     boolean answered(long heartbeat) {
         return answeredSequence >= heartbeat;
     }

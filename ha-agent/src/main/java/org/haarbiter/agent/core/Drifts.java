@@ -16,16 +16,16 @@ final class Drifts {
     private final TreeMap<String, Drift> drifts = new TreeMap<>();
 
     /**
-     * Somebody else has changed a setting.
+     * Records that somebody else has changed a setting.
      *
-     * @param setting one word for it
-     * @param sentence what was found, and what it must be
+     * @param setting a one-word name for the setting
+     * @param sentence what was found, and what the setting must be
      */
     void found(String setting, String sentence, long nowNanos) {
         drifts.put(setting, new Drift(sentence, nowNanos));
     }
 
-    /** A replica at rest was as the arbiter had made it, and isn't any more, though no step is under way. */
+    /** Notices whether a replica at rest no longer is as the arbiter had set it, though no step is under way. */
     void compare(Observation before, Observation now, Goal wish, long began) {
         if (wish.role() != Role.REPLICA || !Steps.follows(before, wish)) {
             return;
@@ -42,7 +42,7 @@ final class Drifts {
         }
     }
 
-    /** A primary that the arbiter has opened refuses writes, though no step is under way: it is opened again in a moment. */
+    /** Records that a primary which the arbiter has opened refuses writes, though no step is under way. It is opened again in a moment. */
     void closed(long began) {
         found("closed", "somebody made this primary refuse writes (the arbiter opens it again)", began);
     }

@@ -8,9 +8,12 @@ import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** When the server must be closed to writes, and by when it must be, or be killed. One thread, but for {@link #patienceNanos}. */
+/**
+ * Decides when the server must be fenced, and by when it must be closed or else be killed. One thread, except for
+ * {@link #patienceNanos}.
+ */
 final class Fences {
-    /** A cold server on a crowded host has needed seconds for its first answer. */
+    /** The time that a new server process gets for its first answer. A cold server on a crowded host has needed seconds. */
     private static final long FIRST_ANSWER_NANOS = 10_000_000_000L;
 
     private final AgentLimits limits;
@@ -25,18 +28,21 @@ final class Fences {
 
     private final long unansweredEndNanos;
 
-    /** How long closing may take after the lease, since no client hears of its writes; 0 where commits don't wait. */
+    /** How long closing may take after the lease ends, since no client hears of the server's writes; 0 if commits don't wait. */
     private long closingNanos;
 
-    /** By when a process whose start this agent has seen must have answered; {@link Long#MIN_VALUE} where it has, or is older. */
+    /**
+     * The deadline for the first answer of a process whose start this agent has seen. {@link Long#MIN_VALUE} if the process has
+     * answered, or is older.
+     */
     private long answerByNanos = Long.MIN_VALUE;
 
     private volatile long closedByNanos = Long.MIN_VALUE;
 
     /**
-     * Of a new agent; see {@link AgentCore}.
+     * Creates the fencing state of a new agent; see {@link AgentCore}.
      *
-     * @param heldUntilNanos {@link Long#MIN_VALUE} where it isn't known
+     * @param heldUntilNanos the end of an earlier agent's lease; {@link Long#MIN_VALUE} if it isn't known
      */
     Fences(AgentLimits limits, Traits traits, WriteLease lease, long knownEpoch, long heldUntilNanos, long nowNanos) {
         this.limits = limits;
@@ -50,12 +56,16 @@ final class Fences {
         this.tookOrders = knownEpoch > 0 || heldUntilNanos != Long.MIN_VALUE;
     }
 
-    /** An open connection still works where the server turns new ones away. */
+    /** True if the server takes commands. An open connection still works while the server refuses new connections. */
     static boolean takesCommands(Observation server) {
         return server.state() == ServerState.RUNNING || server.state() == ServerState.REFUSING;
     }
 
-    /** @param restarted the look before was of another process */
+    /**
+     * Takes the result of a probe.
+     *
+     * @param restarted true if the previous probe saw another process
+     */
     void seen(Observation server, boolean restarted, long began) {
         if (takesCommands(server)) {
             answerByNanos = Long.MIN_VALUE;
@@ -64,7 +74,7 @@ final class Fences {
         }
     }
 
-    /** The masters want it as the primary. */
+    /** Takes a goal in which the masters want this server as the primary. */
     void primary(Goal wish) {
         boolean commitsWait = wish.acknowledgers() > 0 && traits.positionKind().acknowledgersLimit() > 0;
         closingNanos = commitsWait ? AgentLimits.nanos(Leases.closingMillis(wish.leaseMillis())) : 0;
@@ -77,7 +87,7 @@ final class Fences {
     /**
      * The fence that is due; null for none.
      *
-     * @param wish null before a leader has answered
+     * @param wish the goal; null before a leader has answered
      * @param running the step that is under way
      */
     Step.@Nullable Fence due(
@@ -85,7 +95,7 @@ final class Fences {
         return wish == null ? unanswered(server, hold, nowNanos) : asked(server, wish, hold, running, nowNanos);
     }
 
-    /** A restarted agent whose server is open, and whom no leader confirms it, can't let it go on. */
+    /** The fence for a restarted agent's open server that no leader has confirmed in time; null if none is due. */
     private Step.@Nullable Fence unanswered(Observation server, Hold hold, long nowNanos) {
         boolean waited = nowNanos >= unansweredEndNanos;
         // One that hangs may go on and write.
@@ -133,7 +143,7 @@ final class Fences {
     }
 
     /**
-     * The agent ends, and nobody watches over the server until the next one starts.
+     * The fence that is needed before the agent stops; null for none. Nobody watches over the server until the next agent starts.
      *
      * @param promotedNanos when this agent opened writes, not when it found them open; {@link Long#MIN_VALUE} for never
      */
@@ -165,7 +175,7 @@ final class Fences {
         return asked(server, wish, hold, running, nowNanos);
     }
 
-    /** When the lease ends under which the server may be left open at a stop; {@link Long#MIN_VALUE} where there is none. */
+    /** The end of the lease under which the server may be left open at a stop; {@link Long#MIN_VALUE} if there is none. */
     long heldUntilNanos(@Nullable Goal wish) {
         if (wish != null) {
             return lease.endNanos();
@@ -174,9 +184,9 @@ final class Fences {
     }
 
     /**
-     * A fence is due or under way: from now on it is known by when it must be up.
+     * Sets the deadline of a fence that is due or under way.
      *
-     * @param acknowledgers how many its commits wait for
+     * @param acknowledgers the number of acknowledgements that the server's commits wait for
      */
     void closing(Observation server, @Nullable Goal wish, Hold hold, int acknowledgers) {
         closedByNanos = closedBy(server, wish, hold, acknowledgers);
@@ -200,7 +210,10 @@ final class Fences {
                 : end - AgentLimits.nanos(limits.killMillis());
     }
 
-    /** No client hears of a write that no replica has: one that is being opened is told so before it opens. */
+    /**
+     * True if no client hears of a write that no replica has. A server that is being opened is told to wait for replicas before it
+     * opens.
+     */
     private boolean clientsWait(Observation server, Hold hold, int acknowledgers) {
         boolean open = server.writable() || hold.openEpoch() > 0;
         return closingNanos > 0 && (!open || acknowledgers > 0);

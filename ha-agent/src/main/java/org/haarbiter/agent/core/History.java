@@ -7,8 +7,8 @@ import org.haarbiter.words.Role;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether the server still holds all that it ever acknowledged, and has caught up with its primary. Some engines drop at a restart, or where
- * somebody stops their replication, what they had received and not yet applied. One thread.
+ * Tracks whether the server still holds all that it ever acknowledged, and has caught up with its primary. Some engines drop what
+ * they had received and not yet applied, at a restart or when somebody stops their replication. One thread.
  */
 final class History {
     private final Traits traits;
@@ -17,39 +17,39 @@ final class History {
     private boolean complete;
 
     /**
-     * A restart has taken something that the server had received, and it has followed since: its relay logs have been begun anew, and that they are
-     * whole at the next restart says nothing of what was lost. Over once it has caught up.
+     * True if a restart has lost something that the server had received, and the server has followed since. Its relay logs were begun
+     * anew, so whole relay logs at the next restart say nothing about that loss. Cleared once the server has caught up.
      */
     private boolean lostBefore;
 
-    /** The server has found that its restart cost it nothing of what it had received, and it has only been a replica since. */
+    /** True if the server has found that its restart lost nothing that it had received, and it has only been a replica since. */
     private boolean keptWhatItReceived;
 
-    /** Since the restart it was told to be something else than a replica: what it may have written itself before isn't known to be there. */
+    /** True if the server was given a role other than replica since the restart. Any earlier writes of its own aren't known to be there. */
     private boolean mayHaveWritten;
 
     private boolean sourceSeen;
 
-    /** What this process held when it was whole last; empty while it is, or was never seen to be. */
+    /** The position that this process held when its history was last whole; empty while it is whole, or if it was never seen whole. */
     private String lacks = "";
 
-    /** The present process hasn't answered yet. */
+    /** True while the present process hasn't answered yet. */
     private boolean unheard = true;
 
     /**
-     * The server has applied what the primary held when it began to follow. Before that it follows, and lags behind by nothing that its
-     * own clock shows, but may hold next to nothing.
+     * True if the server has applied what the primary held when the server began to follow. Before that the server follows, and its own
+     * clock shows no lag, but it may hold next to nothing.
      */
     private boolean caughtUp;
 
-    /** What it must have applied for that; empty while it isn't known. */
+    /** The position that the server must have applied to count as caught up; empty while it isn't known. */
     private String catchesUpTo = "";
 
     /**
-     * Of a new agent.
+     * Creates the history of a new agent.
      *
      * @param knownEpoch the newest epoch that an earlier agent accepted; 0 for none
-     * @param wholeInstance as {@link AgentCore} has it
+     * @param wholeInstance the server process whose history was whole, as in {@link AgentCore}
      */
     History(Traits traits, long knownEpoch, String wholeInstance) {
         this.traits = traits;
@@ -60,7 +60,7 @@ final class History {
         this.complete = traits.historySurvivesRestart() || knownEpoch == 0;
     }
 
-    /** It holds all that it ever acknowledged. */
+    /** True if the server holds all that it ever acknowledged. */
     boolean complete() {
         return complete;
     }
@@ -69,12 +69,12 @@ final class History {
         return caughtUp;
     }
 
-    /** What the next agent of this member must know; empty where it may keep what it knows. */
+    /** The state of the history that this member's next agent must know; empty if that agent may keep what it knows. */
     String told(@Nullable Observation server) {
         return lostBefore ? AgentCore.LOST : complete && !unheard && server != null ? server.instance() : "";
     }
 
-    /** A server must go on to hold what it held: somebody, or a command, may stop it in a way that takes what wasn't applied yet. */
+    /** Checks that the server still holds what it held. Somebody, or a command, may stop it in a way that drops what wasn't applied yet. */
     void compare(Observation before, Observation now) {
         if (traits.historySurvivesRestart()
                 || traits.positionKind().copiedByFollowing()
@@ -104,18 +104,18 @@ final class History {
         mayHaveWritten = false;
     }
 
-    /** It takes writes by order of the masters, who have made sure of what it holds. */
+    /** Records that the server takes writes by order of the masters, who have made sure of what it holds. */
     void opened() {
         complete = true;
         lacks = "";
     }
 
-    /** It begins to follow, and its relay logs are begun anew. */
+    /** Records that the server begins to follow, which begins its relay logs anew. */
     void following() {
         lostBefore |= !complete && !traits.historySurvivesRestart();
     }
 
-    /** A look at a server that answers. */
+    /** Takes the result of a probe of a server that answers. */
     void seen(@Nullable Observation before, Observation now, @Nullable Goal wish) {
         if (unheard && now.told()) {
             unheard = false;
@@ -159,7 +159,7 @@ final class History {
         caughtUp = covers(now.applied(), catchesUpTo);
     }
 
-    /** A replica that finds after a restart all that it had received still knows everything that it ever acknowledged. */
+    /** Notices whether a restarted replica has found all that it had received. It then still holds everything that it ever acknowledged. */
     private void noticeKept(Observation now, Goal wish) {
         if (traits.historySurvivesRestart() || traits.positionKind().copiedByFollowing()) {
             return;

@@ -12,11 +12,11 @@ import org.haarbiter.words.Role;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the agent of a primary that hears no leader asks its peers for a lease: in rounds, since the lease counts from the moment at which
- * the last of them had not been asked yet. One thread.
+ * Asks the peers for a lease when a primary's agent hears no leader. It asks in rounds, since the lease counts from a moment at
+ * which the last peer had not been asked yet. One thread.
  */
 final class Peers {
-    /** Rounds whose answers may still come. */
+    /** The number of rounds that are remembered for late answers. */
     private static final int LIMIT = 64;
 
     private record Round(long number, long sentNanos, TreeSet<String> granted) {}
@@ -31,7 +31,7 @@ final class Peers {
     /** The newest epoch that a peer said it knows. */
     private long newestEpoch;
 
-    /** Why peers don't let this primary go on, by name. */
+    /** The reasons why peers refuse this primary a lease, by peer name. */
     private final TreeMap<String, String> refusals = new TreeMap<>();
 
     Peers(Identity identity, long session, Dialogue dialogue, WriteLease lease) {
@@ -41,7 +41,7 @@ final class Peers {
         this.lease = lease;
     }
 
-    /** Peers may stand in for a leader: for the process that the goal was meant for, and while none knows a newer epoch. */
+    /** True if peers may stand in for a leader. They may for the process that the goal was meant for, while no peer knows a newer epoch. */
     private boolean count(Goal wish) {
         return wish.role() == Role.PRIMARY
                 && wish.peers().hold()
@@ -53,9 +53,9 @@ final class Peers {
     /**
      * Begins a round.
      *
-     * @param open the server takes writes
-     * @param closingNanos how much longer than the lease it may be open
-     * @return what must be sent to all peers at once; null while the lease is fresh, or they may not stand in
+     * @param open true if the server takes writes
+     * @param closingNanos how much longer than the lease the server may be open
+     * @return the request, which must be sent to all peers at once; null while the lease is fresh, or if the peers may not stand in
      */
     @Nullable
     PeerRequest request(Goal wish, boolean open, long closingNanos, long nowNanos) {
@@ -79,8 +79,9 @@ final class Peers {
     }
 
     /**
-     * Takes an answer, and returns when the round began that all have granted by it; {@link Long#MIN_VALUE} where it completes none. Nobody
-     * is believed who wasn't asked, or was asked before a leader answered: a peer could fence this primary at will.
+     * Takes a peer's answer. If all peers have now granted its round, returns when that round began; otherwise {@link Long#MIN_VALUE}.
+     * An answer is ignored if it wasn't asked for, or was asked for before a leader answered. Otherwise a peer could fence this primary
+     * at will.
      */
     long answered(PeerAnswer answer, Goal wish) {
         Round round = answer.session() == session ? asked(answer.round()) : null;
@@ -113,12 +114,12 @@ final class Peers {
         return null;
     }
 
-    /** What was asked before counts no more. */
+    /** Forgets the rounds so far, so that their answers no longer count. */
     void forgetAsked() {
         rounds.clear();
     }
 
-    /** A leader has answered, who knows better than any peer. */
+    /** Forgets the rounds and the peers' answers, since a leader has answered, and it knows better than any peer. */
     void leaderAnswered() {
         rounds.clear();
         refusals.clear();

@@ -10,8 +10,8 @@ import org.haarbiter.words.Role;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The permissions that this agent gives its group's primary while no master answers that one. Each is a promise: the masters are
- * told that one is running, and wait for its end before they take it for sure that the primary writes no more.
+ * The leases that this agent grants its group's primary while no master answers the primary. Each lease is a promise. The masters
+ * are told that a promise is running, and wait for its end before they are sure that the primary writes no more.
  */
 final class Promises {
     private final Identity identity;
@@ -19,12 +19,14 @@ final class Promises {
     private final long longestMillis;
     private long rememberedEpoch;
     private long untilNanos = Long.MIN_VALUE;
-    /** When a primary that writes asked last. */
+    /** The time of the last granted request from a primary that takes writes. */
     private long askedNanos = Long.MIN_VALUE;
 
     /**
-     * @param longestMillis the longest permission that a primary asks for, in ms
-     * @param knownEpoch the newest epoch on disk; 0 where this agent never belonged to a group
+     * Creates the promises of a new agent.
+     *
+     * @param longestMillis the longest lease that a primary asks for, in ms
+     * @param knownEpoch the newest epoch on disk; 0 if this agent never belonged to a group
      */
     Promises(Identity identity, AgentLimits limits, long longestMillis, long knownEpoch, long nowNanos) {
         this.identity = identity;
@@ -37,7 +39,7 @@ final class Promises {
         }
     }
 
-    /** Another agent has spoken for this member until now, and what it promised isn't known. */
+    /** Records that this agent takes over from another agent of this member, whose promises aren't known. */
     void takenOver(long nowNanos) {
         if (rememberedEpoch > 0) {
             promise(longestMillis, nowNanos);
@@ -61,12 +63,12 @@ final class Promises {
         return untilNanos != Long.MIN_VALUE && nowNanos < untilNanos;
     }
 
-    /** When the newest one ends; {@link Long#MAX_VALUE} where none is running. */
+    /** The end of the newest promise; {@link Long#MAX_VALUE} if no promise is running. */
     long endNanos(long nowNanos) {
         return running(nowNanos) ? untilNanos : Long.MAX_VALUE;
     }
 
-    /** What the masters are told of the group's agents. */
+    /** The report to the masters about the group's agents. */
     Peering peering(@Nullable Goal goal, long nowNanos) {
         return new Peering(
                 identity.agent(),
@@ -76,7 +78,11 @@ final class Promises {
                 askedNanos == Long.MIN_VALUE ? -1 : Math.max(0, (nowNanos - askedNanos) / 1_000_000));
     }
 
-    /** @param at whether whoever asks is known to be at a host */
+    /**
+     * Grants or refuses a peer's request for a lease.
+     *
+     * @param at tests whether the asking agent is known to be at a given host
+     */
     PeerAnswer answer(PeerRequest request, Predicate<String> at, @Nullable Goal goal, long nowNanos) {
         long known = Math.max(rememberedEpoch, goal == null ? 0 : goal.epoch());
         String refusal = refusal(request, at, goal, known);

@@ -7,20 +7,20 @@ import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the server may be used, as the agent's loop saw it when it last turned. Whether it may still take writes is for
- * {@link AgentCore#permitted} to say, by the clock. Immutable.
+ * The server's health, as the agent's loop saw it at its last turn. {@link AgentCore#permitted} says, by the clock, whether the
+ * server may still take writes. Immutable.
  *
- * @param state what the agent can tell of the process
+ * @param state the state of the process, as far as the agent can tell
  * @param detail the evidence for the state; empty while all is well
- * @param role what the masters want of it; null where they haven't said
- * @param epoch of that wish; 0 where there is none
- * @param openEpoch the agent opened writes under this epoch, and the server was seen to take them since; 0 otherwise, and as soon as a fence is due
- *     or under way
- * @param follows it receives and applies what the source has that the masters want
- * @param refusesReaders as a replica it lets no clients in who only read
- * @param lagMillis how far behind it was, in ms; -1 where unknown
- * @param lookedNanos when the look began that this is from, on the agent's monotonic clock
- * @param standsBy another agent speaks for the cluster of which the server is a node
+ * @param role the role that the masters want for the server; null if they haven't said
+ * @param epoch the epoch of that goal; 0 if there is none
+ * @param openEpoch the epoch under which the agent opened writes, if the server was seen to take writes since. Otherwise 0, and
+ *     also 0 as soon as a fence is due or under way
+ * @param follows true if the server receives and applies from the source that the masters want
+ * @param refusesReaders true if the server, as a replica, refuses clients that only read
+ * @param lagMillis the server's lag, in ms; -1 if unknown
+ * @param lookedNanos the start of the probe that these values are from, on the agent's monotonic clock
+ * @param standsBy true if another agent speaks for the cluster of which the server is a node
  */
 public record ServerHealth(
         ServerState state,

@@ -35,8 +35,8 @@ public sealed interface Step {
      * See {@link org.haarbiter.agent.engine.Engine#rebuild}, before which the surplus is kept. Takes long; only fences may be given
      * meanwhile.
      *
-     * @param primaryPosition what the primary holds: what this server holds beyond that is its surplus
-     * @param surplus it may have one; false where an earlier copy was interrupted, and nothing of its own is left
+     * @param primaryPosition the primary's position; what this server holds beyond that is its surplus
+     * @param surplus true if the server may have a surplus; false if an earlier copy was interrupted, and nothing of its own is left
      */
     record Rebuild(long epoch, Endpoint donor, String primaryPosition, boolean surplus) implements Step {}
 

@@ -41,13 +41,17 @@ final class Steps {
 
     private long rebuildNotBeforeNanos = Long.MIN_VALUE;
 
-    /** Of the newest rebuild: one that another epoch asks for needn't wait. */
+    /** The epoch of the newest rebuild. A rebuild that another epoch asks for needn't wait. */
     private long rebuiltEpoch;
 
-    /** It has been rebuilt since it last was a part of the group at work. */
+    /** True if the server has been rebuilt since it last worked as a part of the group. */
     private boolean copied;
 
-    /** @param leftOpen an earlier agent may have left the server open */
+    /**
+     * Starts without any step taken.
+     *
+     * @param leftOpen true if an earlier agent may have left the server open
+     */
     Steps(
             Traits traits,
             AgentLimits limits,
@@ -72,7 +76,7 @@ final class Steps {
         return hold;
     }
 
-    /** What opening did shows in a look that began then. */
+    /** True if a probe that began at the given time shows the effect of opening the server. */
     boolean openingShows(long seenNanos) {
         return seenNanos > hold.openedNanos();
     }
@@ -86,12 +90,12 @@ final class Steps {
         return fencing;
     }
 
-    /** It is rebuilt, or shall be: however well its position looks, a person doesn't trust its data. */
+    /** True if the server is being rebuilt, or is to be rebuilt. However good its position looks, an operator doesn't trust its data. */
     boolean rebuilding(@Nullable Goal wish) {
         return running instanceof Step.Rebuild || (wish != null && wish.role() == Role.REBUILT && !isCopied());
     }
 
-    /** Nothing is under way, and nothing has failed. */
+    /** True if no step is under way, and the last step hasn't failed. */
     boolean rest() {
         return idle() && failure == null;
     }
@@ -106,14 +110,18 @@ final class Steps {
         return failure;
     }
 
-    /** What somebody else has changed lately, as sentences. */
+    /** The settings that somebody else has changed lately, as sentences. */
     List<String> drifts(long nowNanos) {
         return drifts.sentences(nowNanos);
     }
 
     // What was seen.
 
-    /** @param shows from when on the server's own doings would show in it */
+    /**
+     * Takes an observation of the server.
+     *
+     * @param shows the time up to which the effects of finished steps show in the observation
+     */
     void seen(@Nullable Observation before, Observation now, @Nullable Goal wish, long began, long shows) {
         boolean open = wish != null && hold.openEpoch() > 0 && hold.openEpoch() == wish.epoch();
         hold = hold.seen(now, began);
@@ -134,12 +142,12 @@ final class Steps {
         }
     }
 
-    /** The process has ended, and nothing that it was told counts. */
+    /** Records that the process has ended, so that no order to it counts any more. */
     void dead() {
         hold = hold.dead();
     }
 
-    /** Another process is there, or a cluster for which another agent spoke. */
+    /** Forgets the earlier steps, since there is a new process, or a cluster that another agent spoke for. */
     void forget() {
         hold = hold.forgotten();
         followed = null;
@@ -147,13 +155,16 @@ final class Steps {
         last = null;
     }
 
-    /** What an agent has done to a cluster, another one doesn't know: it begins as if it had been started. */
+    /**
+     * Starts over as after a restart, since the agent that speaks for the cluster has changed. One agent doesn't know what another has
+     * done to the cluster.
+     */
     void speakerChanged() {
         hold = hold.closed();
         forget();
     }
 
-    /** The masters want something else: what has failed for the goal before says nothing of this one. */
+    /** Takes a changed goal. A failure under the previous goal says nothing about the new goal. */
     void goalChanged(Goal wish) {
         retryNanos = Long.MIN_VALUE;
         failure = null;
@@ -229,7 +240,10 @@ final class Steps {
         };
     }
 
-    /** No agent copies a cluster: a person restores it, and its position tells when it is whole. */
+    /**
+     * True if the server needs no further copy. No agent copies a cluster: an operator restores it, and its position tells when it is
+     * whole.
+     */
     private boolean isCopied() {
         return copied || traits.positionKind().streamed();
     }
@@ -239,8 +253,9 @@ final class Steps {
     }
 
     /**
-     * Sealed first, so that what it holds is final; then rebuilt, until a copy is whole. Rows may be missing whatever its position says. An agent that is
-     * started again after the copy, and before the member joins, copies once more.
+     * The next step of a rebuild; null for none. The server is sealed first, so that its position is final, then rebuilt until a copy is
+     * whole. Rows may be missing whatever its position says. An agent that restarts after the copy, but before the member joins, copies
+     * once more.
      */
     private @Nullable Step rebuildStep(Observation server, Goal wish, long nowNanos) {
         if (!server.rebuilding() && hold.sealedEpoch() != wish.epoch()) {

@@ -4,14 +4,14 @@ import java.util.Objects;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** What the masters were told last, so that news needn't wait for the next heartbeat that is due. One thread. */
+/** The sighting that the masters were told last, kept so that news needn't wait for the next heartbeat that is due. One thread. */
 final class Told {
-    /** Less than that may come of the rounding of times. */
+    /** The least advance in the time of a stream that counts as news. A smaller advance may come from the rounding of times. */
     private static final long STREAM_NEWS_NANOS = 5_000_000;
 
     private @Nullable Sighting last;
 
-    /** When the look began that it is from. */
+    /** The start of the probe that the last sighting is from. */
     private long seenNanos;
 
     void tell(Sighting sighting, long lookBeganNanos) {
@@ -20,10 +20,10 @@ final class Told {
     }
 
     /**
-     * Something changed since that a leader may be waiting for.
+     * True if something that a leader may be waiting for has changed since the last sighting.
      *
-     * @param awaited a switch waits for what the server holds, or hears of its stream
-     * @param lookBeganNanos when the look began that {@code now} is from
+     * @param awaited true if a switch waits for the server's position, or for what the server hears of its stream
+     * @param lookBeganNanos the start of the probe that {@code now} is from
      */
     boolean lacks(Sighting now, boolean awaited, long lookBeganNanos) {
         Sighting before = last;
@@ -46,7 +46,7 @@ final class Told {
                 || !Objects.equals(before.node(), now.node());
     }
 
-    /** It has been told of its stream's end at a later time than the masters know. */
+    /** True if the server has heard of its stream's end at a later time than the masters know. */
     private boolean heardMoreOfStream(Sighting before, Sighting now, long lookBeganNanos) {
         return now.positionKind().streamed()
                 && now.sourceHeardMillis() >= 0

@@ -3,8 +3,8 @@ package org.haarbiter.agent.core;
 import org.haarbiter.words.Goal;
 
 /**
- * The permission to take writes under one epoch. The leader gives it, or all peers together, and it ends by this machine's clock. Changed by one
- * thread, asked by any.
+ * The lease to take writes under one epoch. The leader grants it, or all peers together, and it ends by this machine's clock.
+ * Changed by one thread, read by any.
  */
 final class WriteLease {
     private record Held(long epoch, long endNanos) {
@@ -13,17 +13,17 @@ final class WriteLease {
 
     private final long slackNanos;
 
-    /** One reference, so that another thread never sees the end of one epoch's lease with the number of another. */
+    /** The present lease, as one reference, so that another thread never sees the end of one epoch's lease with another epoch's number. */
     private volatile Held held = Held.NONE;
 
-    /** When the newest one ends, or ended, that the present process has had. */
+    /** The end, past or future, of the newest lease that the present process has had. */
     private long newestEndNanos = Long.MIN_VALUE;
 
     WriteLease(AgentLimits limits) {
         this.slackNanos = AgentLimits.nanos(limits.leaseSlackMillis());
     }
 
-    /** Leader and peers may each give more than the other. */
+    /** Extends the lease, but never shortens it within an epoch: the leader and the peers may each grant more than the other. */
     void extend(long epoch, long endNanos) {
         Held present = held;
         if (present.epoch() != epoch || present.endNanos() <= endNanos) {
@@ -32,12 +32,12 @@ final class WriteLease {
         newestEndNanos = Math.max(newestEndNanos, endNanos);
     }
 
-    /** Writes may not be opened any more; the server may be open until its lease would have ended. */
+    /** Ends the lease: writes may not be opened any more. The server may stay open until the lease would have ended. */
     void end() {
         held = Held.NONE;
     }
 
-    /** The process that had it has ended, or nobody knows by which clock it ends. */
+    /** Forgets the lease, since the process that had it has ended, or nobody knows by which clock it ends. */
     void forget() {
         held = Held.NONE;
         newestEndNanos = Long.MIN_VALUE;
@@ -55,7 +55,7 @@ final class WriteLease {
         return present.equals(Held.NONE) ? 0 : Math.max(0, present.endNanos() - slackNanos - nowNanos);
     }
 
-    /** More than three fifths of it are left. */
+    /** True if more than three fifths of the lease are left. */
     boolean isFresh(Goal wish, long nowNanos) {
         Held present = held;
         long whole = AgentLimits.nanos(wish.leaseMillis());
@@ -64,18 +64,18 @@ final class WriteLease {
                 && present.endNanos() - nowNanos > whole - whole * 2 / 5;
     }
 
-    /** {@link Long#MIN_VALUE} where there is none. */
+    /** The end of the lease; {@link Long#MIN_VALUE} if there is no lease. */
     long endNanos() {
         return held.endNanos();
     }
 
-    /** When the server must be closed that has it; {@link Long#MAX_VALUE} where there is none. */
+    /** The time at which the server that holds the lease must be fenced; {@link Long#MAX_VALUE} if there is no lease. */
     long fenceNanos() {
         Held present = held;
         return present.equals(Held.NONE) ? Long.MAX_VALUE : present.endNanos() - slackNanos;
     }
 
-    /** When the newest one ends, or ended, that the present process has had; {@link Long#MIN_VALUE} for none. */
+    /** The end, past or future, of the newest lease that the present process has had; {@link Long#MIN_VALUE} for none. */
     long newestEndNanos() {
         return newestEndNanos;
     }

@@ -57,10 +57,13 @@ public final class AgentLoop implements AutoCloseable {
 
     private static final Duration SURPLUS_LIMIT = Duration.ofMinutes(10);
 
-    /** A copy of a large server takes hours; one that stands still ends by itself. */
+    /** The time limit of a rebuild. A copy of a large server takes hours; a copy that stands still ends by itself. */
     private static final Duration REBUILD_LIMIT = Duration.ofHours(24);
 
-    /** No fence takes so long once its server must be killed: the kernel is waited for for a second. */
+    /**
+     * The time after which a fence counts as stuck, once its server must be killed. No fence takes so long: it waits one second for the
+     * kernel.
+     */
     private static final long FENCE_STANDS_STILL_NANOS = 3_000_000_000L;
 
     /** A failure that was logged. */
@@ -100,37 +103,37 @@ public final class AgentLoop implements AutoCloseable {
     /** When the fence that is under way began; 0 while none is. */
     private long fencingNanos;
 
-    /** When a server that is slow to close could last be borne with. */
+    /** The last time at which a server that is slow to close still had time left. */
     private long patientNanos = Long.MIN_VALUE;
 
     /**
-     * How often and how long.
+     * The loop's intervals and time limits.
      *
-     * @param heartbeatMillis between heartbeats, and between looks at the server where {@link AgentCore#lookDue}
-     * @param lookMillis the longest a look may take
+     * @param heartbeatMillis the time between heartbeats, and between probes of the server if {@link AgentCore#lookDue}
+     * @param lookMillis the longest a probe may take
      * @param commandMillis the longest a command may take
      * @param fenceMillis the longest a fence may take
      */
     public record Timing(int heartbeatMillis, int lookMillis, int commandMillis, int fenceMillis) {}
 
-    /** Where heartbeats go. Called on the loop's thread; must not block. */
+    /** The masters, as receivers of heartbeats. Called on the loop's thread; must not block. */
     public interface Masters {
         /** A heartbeat that is due goes to every master: each may be the next leader. */
         void tell(Heartbeat heartbeat);
 
         /**
-         * One that came early, with news that a leader may be waiting for. To whom it isn't sent, the next one that is due tells the
-         * same: in a switch each message takes processor time from those that open the group again.
+         * Sends the leader an early heartbeat, with news that it may be waiting for. The other masters get the news with the next heartbeat
+         * that is due. In a switch each message takes processor time from the messages that open the group again.
          */
         void tellLeader(Heartbeat heartbeat);
     }
 
     /** The other agents of the group. Called on the loop's thread; must not block. */
     public interface Peers {
-        /** With each heartbeat that is due: these shall be reachable. */
+        /** Keeps these peers reachable. Called with each heartbeat that is due. */
         void keep(PeerList list);
 
-        /** Sends the request to all of them. */
+        /** Sends the request to all peers. */
         void ask(PeerRequest request);
     }
 
@@ -138,10 +141,10 @@ public final class AgentLoop implements AutoCloseable {
      * Starts at once.
      *
      * @param lastWord adds what only the process knows (say, an unreachable master) to the sighting's problems
-     * @param surplusDirectory where what only this server held is saved before it is rebuilt
-     * @param thread the one that owns the core, and calls {@code masters} and {@code lastWord}. What waits for it is bounded: a
-     *     look, a command and a fence at a time, and the end of each server process
-     * @param supervisor told after each turn of that thread, unless a fence has been under way for too long: then it is better
+     * @param surplusDirectory the directory in which the data that only this server held is saved before a rebuild
+     * @param thread the thread that owns the core, and calls {@code masters} and {@code lastWord}. Its queue is bounded: one probe,
+     *     one command and one fence at a time, and the end of each server process
+     * @param supervisor is told after each turn of that thread, unless a fence has been under way for too long. Then it is better
      *     that another process fences
      */
     public AgentLoop(
@@ -192,7 +195,7 @@ public final class AgentLoop implements AutoCloseable {
         run(() -> core.answered(answer, ticker.nanos()));
     }
 
-    /** Another agent asks for a permission. On the loop's thread. */
+    /** Answers another agent that asks for a lease. On the loop's thread. */
     public PeerAnswer asked(PeerRequest request, Predicate<String> at) {
         PeerAnswer answer = core.asked(request, at, ticker.nanos());
         run(() -> {});
@@ -209,17 +212,17 @@ public final class AgentLoop implements AutoCloseable {
         core.remembered(epoch);
     }
 
-    /** What was last told to a master; null before the first heartbeat. Any thread. */
+    /** The sighting that was last sent to a master; null before the first heartbeat. Any thread. */
     public @Nullable Sighting latest() {
         return latest;
     }
 
-    /** How the server may be used, as of the loop's last turn; null before the first look and once the loop is closed. Any thread. */
+    /** The server's health as of the loop's last turn; null before the first probe and once the loop is closed. Any thread. */
     public @Nullable ServerHealth health() {
         return health;
     }
 
-    /** The server may take writes under this epoch now. Any thread. */
+    /** True if the server may take writes under this epoch now. Any thread. */
     public boolean permitted(long epoch) {
         return core.permitted(epoch, ticker.nanos());
     }
@@ -243,7 +246,7 @@ public final class AgentLoop implements AutoCloseable {
         return counts;
     }
 
-    /** Runs it on the loop's thread, and then whatever follows from it; never once the loop is closed. Any thread. */
+    /** Runs the event on the loop's thread, and then whatever follows from it. Runs nothing once the loop is closed. Any thread. */
     void post(Runnable event) {
         try {
             thread.execute(() -> run(event));
@@ -368,7 +371,7 @@ public final class AgentLoop implements AutoCloseable {
         });
     }
 
-    /** An operator who has just started the agent looks here first. */
+    /** Logs why the server isn't reached, or that it is reached now. An operator who has just started the agent reads the log first. */
     private void sayUnreached() {
         String why = core.unreachedBecause();
         if (why != null && !why.equals(unreachedSaid)) {
@@ -448,7 +451,7 @@ public final class AgentLoop implements AutoCloseable {
         return step instanceof Step.Fence ? fences : step instanceof Step.Rebuild ? rebuilds : commands;
     }
 
-    /** What was logged of this step's failure a short while ago; null where it is the first or another. */
+    /** The problem that was logged for this step a short while ago; null if no recent failure was logged, or it was another step's. */
     private @Nullable String failureSaid(Step step) {
         Failure last = failed;
         return last != null && last.step().equals(step) && ticker.nanos() - last.nanos() < AGAIN_NANOS
@@ -456,7 +459,11 @@ public final class AgentLoop implements AutoCloseable {
                 : null;
     }
 
-    /** @return what the command saw of the server after its work; null where a look must tell */
+    /**
+     * Has the engine carry out a step.
+     *
+     * @return the command's observation of the server after its work; null if a probe must tell
+     */
     private @Nullable Observation command(Step step) throws EngineException {
         Duration limit = Duration.ofMillis(timing.commandMillis());
         if (step instanceof Step.Fence) {
@@ -514,11 +521,11 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     /**
-     * Ends the loop for a stop in good order: what has to be fenced is fenced first.
+     * Ends the loop for a stop in good order. The server is fenced first if it has to be.
      *
-     * @param limit for all of it
-     * @return when the permission ends by which the server is left open, {@link Long#MIN_VALUE} where it holds none; null where
-     *     it couldn't be left in good order
+     * @param limit the time limit for the whole stop
+     * @return the end of the lease under which the server is left open, or {@link Long#MIN_VALUE} if it holds none. Null if the
+     *     server couldn't be left in good order
      */
     @Nullable
     Long leave(Duration limit) {

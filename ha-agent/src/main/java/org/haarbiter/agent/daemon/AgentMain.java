@@ -24,12 +24,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The agent as a process. Exit codes: 143 after SIGTERM and a stop in good order (Java's way of saying so), 1 where it couldn't start
- * or its server couldn't be left in good order, 2 for wrong arguments or settings. Of {@code fence-after-stop}: 0 where the server
- * needn't be fenced or is, 1 where it isn't, 2 as above. Of {@code check}: 0 where nothing is missing, 1 where something is, 2 as above.
+ * The agent as a process. It exits with 143 after SIGTERM and a stop in good order (Java's way of saying so). It exits with 1 if it
+ * couldn't start or its server couldn't be left in good order. {@code fence-after-stop} exits with 0 if the server is fenced or
+ * needn't be, otherwise with 1. {@code check} exits with 0 if nothing is missing, otherwise with 1. All exit with 2 for wrong
+ * arguments or settings.
  */
 public final class AgentMain {
-    /** Of an address: several load balancers behind one ask every second or so. */
+    /** The largest burst of requests from one address. Several load balancers behind one address ask every second or so. */
     private static final int REQUESTS_AT_ONCE = 1_000;
 
     private static final int REQUESTS_PER_SECOND = 200;
@@ -45,7 +46,7 @@ public final class AgentMain {
               --check            read the settings, say what is wrong with them, and end
             """;
 
-    /** Longer than a server takes to come up, or to be freed from memory. */
+    /** The stop hook's time limit: longer than a server takes to come up, or to be freed from memory. */
     private static final Duration HOOK_LIMIT = Duration.ofSeconds(20);
 
     private AgentMain() {}

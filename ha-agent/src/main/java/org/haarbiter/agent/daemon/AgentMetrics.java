@@ -9,7 +9,7 @@ import java.util.Locale;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 
-/** What Prometheus reads of an agent: made from the newest sighting when it is asked for. Any thread. */
+/** The Prometheus metrics of an agent, made from the newest sighting at each request. Any thread. */
 final class AgentMetrics extends Collector {
     private static final List<String> LABELS = List.of("group", "member");
 

@@ -43,10 +43,10 @@ public final class AgentNode implements AutoCloseable {
 
     private static final int REBUILD_RETRY_MILLIS = 30_000;
 
-    /** Of the time for a fence: what is kept for killing the server where it isn't closed by then. */
+    /** One part in this many of a fence's time is kept for killing the server, if it isn't closed by then. */
     private static final int KILL_FRACTION = 5;
 
-    /** A short pause of the agent mustn't take a server out of a load balancer. */
+    /** The least age at which a probe counts as stale. A short pause of the agent must not take a server out of a load balancer. */
     private static final int LEAST_STALE_MILLIS = 2_000;
 
     private static final Duration STOP_LIMIT = Duration.ofSeconds(5);
@@ -74,9 +74,9 @@ public final class AgentNode implements AutoCloseable {
     /**
      * Starts at once.
      *
-     * @param engine closed with this
-     * @param supervision the service manager that is told how it goes
-     * @throws IOException where the state directory can't be used
+     * @param engine the engine, which is closed with this node
+     * @param supervision the service manager, which is told the agent's status
+     * @throws IOException if the state directory can't be used
      */
     public AgentNode(
             Identity identity,
@@ -174,13 +174,13 @@ public final class AgentNode implements AutoCloseable {
         sources.start();
     }
 
-    /** What load balancers are told. */
+    /** The health answers for load balancers. */
     HealthAnswers health(Identity identity, Timing timing) {
         int staleMillis = Math.max(LEAST_STALE_MILLIS, 2 * timing.silenceMillis() + timing.hungMillis());
         return new HealthAnswers(identity, loop::health, loop::permitted, Ticker.SYSTEM, staleMillis);
     }
 
-    /** The link to the master that answered last; all where it is gone, or none has. */
+    /** The link to the master that answered last. All links if that master is gone, or no master has answered. */
     private List<LinkClient> leader(@Nullable Endpoint answered) {
         for (LinkClient master : masters) {
             if (master.remote().equals(answered) && master.connected()) {
@@ -279,12 +279,12 @@ public final class AgentNode implements AutoCloseable {
         return problems.size() == sighting.problems().size() ? sighting : sighting.withProblems(problems);
     }
 
-    /** What its port for peers refuses. */
+    /** The limits of the agent's port for peers, with its refusals. */
     PortLimits limits() {
         return peers.limits();
     }
 
-    /** What its links to the masters and to its peers show and trust; null where they are plain. */
+    /** The TLS keys and trust of the links to masters and peers; null if the links are plain. */
     @Nullable
     Tls tls() {
         return tls;
@@ -300,13 +300,13 @@ public final class AgentNode implements AutoCloseable {
         return masters.stream().filter(LinkClient::connected).count();
     }
 
-    /** What comes in before the loop is there is dropped: it will be said again. */
+    /** The listener for messages from masters and peers. A message that comes before the loop exists is dropped: it will be sent again. */
     private static final class Heard implements LinkClientListener {
         private final SourceTrials sources;
 
         volatile @Nullable AgentLoop loop;
 
-        /** Only a leader answers. */
+        /** The master that answered last, since only a leader answers. */
         volatile @Nullable Endpoint leader;
 
         Heard(SourceTrials sources) {
@@ -361,10 +361,10 @@ public final class AgentNode implements AutoCloseable {
     }
 
     /**
-     * Stops in good order. A server that takes writes by a permission that runs goes on, and the permission is left for the agent
-     * that starts next; any other is fenced first.
+     * Stops in good order. A server that takes writes under a running lease goes on, and the lease is left for the next agent. Any other
+     * server is fenced first.
      *
-     * @return false where that wasn't possible: whoever started this process must see to it that the server is fenced
+     * @return false if that wasn't possible: whoever started this process must then see to it that the server is fenced
      */
     boolean stop() {
         supervision.supervisor().stopping();

@@ -27,16 +27,16 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything an agent is told, from one file.
+ * All settings of an agent, from one file.
  *
- * @param identity whom it speaks for
- * @param masters where every master listens for agents
- * @param stateDirectory where it remembers the newest epoch
- * @param metrics where Prometheus reads its metrics; null for nowhere
- * @param health where load balancers ask for this server's health; null for nowhere
- * @param timing how fast; the same as the masters'
- * @param server which engine its server is, and how to reach it
- * @param tls towards the masters; null for plain connections, on loopback or a network of one's own only
+ * @param identity the member that the agent speaks for
+ * @param masters the address at which each master listens for agents
+ * @param stateDirectory the directory in which the agent remembers the newest epoch
+ * @param metrics the address at which Prometheus reads the agent's metrics; null for none
+ * @param health the address at which load balancers ask for this server's health; null for none
+ * @param timing the intervals and time limits; the same as the masters'
+ * @param server the server's engine, and how to reach the server
+ * @param tls the TLS settings towards the masters; null for plain connections, only on loopback or a private network
  */
 public record AgentSettings(
         Identity identity,
@@ -53,13 +53,22 @@ public record AgentSettings(
 
     private static final Pattern COMMAND = Pattern.compile("[^\\s\"']{1,200}");
 
-    /** A collection of its garbage makes a Java process stand still for longer than other servers are given. */
+    /**
+     * The least default time after which a Java server counts as hung. Garbage collection stalls it for longer than other servers are
+     * given.
+     */
     private static final int LEAST_HUNG_JVM_MILLIS = 1_500;
 
-    /** A script or a KEYS of some seconds is a nuisance, and a switch because of it another. */
+    /**
+     * The default time for which a server may be busy. A script or a KEYS of some seconds is a nuisance, and so is a switch because of
+     * it.
+     */
     private static final int USUAL_BUSY_MILLIS = 10_000;
 
-    /** A fence is two changes of a cluster's state, each of which takes 150 to 400 ms under load; a node that isn't told in time is killed. */
+    /**
+     * The least default time for fencing a cluster. A fence is two changes of the cluster's state, each of 150 to 400 ms under load. A
+     * node that isn't told in time is killed.
+     */
     private static final int CLUSTER_FENCE_MILLIS = 1_200;
 
     private enum EngineKind {

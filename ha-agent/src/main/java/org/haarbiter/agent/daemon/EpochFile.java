@@ -15,7 +15,7 @@ final class EpochFile {
         this.file = directory.resolve("epoch");
     }
 
-    /** 0 where none was ever given. */
+    /** Reads the epoch; 0 if the member was never given an epoch. */
     long read() throws IOException {
         if (!Files.exists(file)) {
             return 0;
@@ -29,7 +29,7 @@ final class EpochFile {
         }
     }
 
-    /** Returns when it is on the disk. */
+    /** Writes the epoch, and waits until it is on the disk. */
     void write(long epoch) throws IOException {
         Durable.replace(file, epoch + "\n");
     }

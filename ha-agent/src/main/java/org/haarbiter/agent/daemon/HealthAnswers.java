@@ -17,8 +17,8 @@ import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What load balancers are told: whether this server may be sent writes, or reads. From what the agent's loop has published, and the
- * clock: a permission that runs out is seen at once, though the loop stood still. Any thread.
+ * The answers to load balancers: whether this server may be sent writes, or reads. They come from the health that the agent's loop
+ * has published, and from the clock. So an expired lease is seen at once, even if the loop stood still. Any thread.
  */
 public final class HealthAnswers {
     private static final int OK = 200;
@@ -40,7 +40,7 @@ public final class HealthAnswers {
     /**
      * An answer.
      *
-     * @param status of HTTP
+     * @param status the HTTP status
      * @param body members of a JSON object: numbers and texts
      */
     public record Answer(int status, Map<String, Object> body) {
@@ -50,7 +50,7 @@ public final class HealthAnswers {
         }
     }
 
-    /** Whether it may, and why not; empty where it may. */
+    /** Whether the server passes the check, and why not; the reason is empty if it passes. */
     private record Verdict(boolean yes, String why) {
         static final Verdict YES = new Verdict(true, "");
 
@@ -66,11 +66,11 @@ public final class HealthAnswers {
     private final long staleNanos;
 
     /**
-     * Of one server.
+     * Creates the answers for one server.
      *
-     * @param published what the loop last saw; null before its first look
-     * @param permitted whether the server may take writes under this epoch now
-     * @param staleMillis what was seen longer ago counts for nothing
+     * @param published gives the health that the loop last saw; null before its first probe
+     * @param permitted tests whether the server may take writes under this epoch now
+     * @param staleMillis the age after which a probe counts for nothing
      */
     public HealthAnswers(
             Identity identity,
@@ -100,9 +100,9 @@ public final class HealthAnswers {
     }
 
     /**
-     * What to say.
+     * The answer to a request.
      *
-     * @param query behind the question mark, not decoded; null where there is none
+     * @param query the text behind the question mark, not decoded; null if there is none
      */
     public Answer answer(String path, @Nullable String query) {
         Question question = QUESTIONS.get(path);

@@ -22,27 +22,27 @@ import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a host is ready for its agent: the server with its settings and the account's privileges, the state directory, ports,
- * masters, certificates. It changes nothing. The server is left to its agent where that runs: two of them on one server are a thing
- * that nobody needs, and the agent says the same to the masters.
+ * Checks whether a host is ready for its agent. The check covers the server with its settings and the account's privileges, the
+ * state directory, ports, masters and certificates. It changes nothing. If the agent runs, the server is left to it. Nobody needs
+ * two agents on one server, and the running agent reports the same to the masters.
  */
 final class HostCheck {
-    /** The command line's word for it. */
+    /** The name of this check on the command line. */
     static final String COMMAND = "check";
 
     private static final int CONNECT_LIMIT_MILLIS = 2_000;
     private static final long LEAST_FREE_BYTES = 64L << 20;
     private static final Duration LOOK = Duration.ofSeconds(2);
 
-    /** An engine looks at settings and privileges in the background, once it is connected. */
+    /** The most probes of the server. An engine checks settings and privileges in the background, once it is connected. */
     private static final int LOOKS = 12;
 
     private static final long BETWEEN_LOOKS_NANOS = 250_000_000;
 
     /**
-     * One thing that was looked at.
+     * The result for one thing that was checked.
      *
-     * @param missing what isn't as it must be, each with what mends it; none where all is well
+     * @param missing the defects, each with its remedy; empty if all is well
      */
     record Finding(String what, List<String> missing) {
         /** Copies the list. */
@@ -50,7 +50,7 @@ final class HostCheck {
             missing = List.copyOf(missing);
         }
 
-        /** For people, a line for each thing that is missing. */
+        /** The finding as text for operators, with a line for each thing that is missing. */
         String words() {
             StringBuilder text = new StringBuilder((missing.isEmpty() ? "ok    " : "NOT   ") + what);
             missing.forEach(sentence -> text.append("\n      ! ").append(sentence));
@@ -60,7 +60,11 @@ final class HostCheck {
 
     private HostCheck() {}
 
-    /** @param file where the settings were read from */
+    /**
+     * Runs all checks.
+     *
+     * @param file the file that the settings were read from
+     */
     static List<Finding> run(AgentSettings settings, Path file) {
         List<Finding> findings = new ArrayList<>();
         String group = settings.identity().group();
@@ -113,7 +117,10 @@ final class HostCheck {
                 });
     }
 
-    /** A relative path counts from the other process's directory. Where that can't be seen, the file's name must do. */
+    /**
+     * True if the other process's path names the same file. A relative path counts from that process's directory. If that directory
+     * can't be seen, the file's name must do.
+     */
     private static boolean isSame(long pid, Path theirs, Path file) {
         Path from = Path.of("/proc", Long.toString(pid), "cwd");
         try {
@@ -123,7 +130,7 @@ final class HostCheck {
         }
     }
 
-    /** What is missing of the server itself; the last look counts. */
+    /** Checks what the server itself lacks; the last probe counts. */
     static Finding server(Engine engine) {
         Observation seen = engine.observe(LOOK);
         for (int i = 1; i < LOOKS && (seen.problems().isEmpty() || seen.state() != ServerState.RUNNING); i++) {

@@ -10,8 +10,8 @@ import java.nio.file.Path;
 import org.haarbiter.agent.engine.disk.Durable;
 
 /**
- * Hands the permission to write on from an agent that stops in good order to the one that starts after it, as the machine's uptime at
- * which it ends: a monotonic clock that all processes share, and that goes on while the machine is suspended. For one thread.
+ * Hands the lease on from an agent that stops in good order to the next agent. The lease's end is stored as the machine's uptime.
+ * That is a monotonic clock that all processes share, and that goes on while the machine is suspended. For one thread.
  */
 final class LeftLease {
     private static final Path UPTIME = Path.of("/proc/uptime");
@@ -27,7 +27,11 @@ final class LeftLease {
         long nanos() throws IOException;
     }
 
-    /** @param directory exists */
+    /**
+     * Keeps the lease's file in the given directory.
+     *
+     * @param directory the directory, which must exist
+     */
     LeftLease(Path directory) {
         this(directory, LeftLease::uptimeNanos);
     }
@@ -37,7 +41,7 @@ final class LeftLease {
         this.uptime = uptime;
     }
 
-    /** Leaves it behind. Needs no sync: the server that it is about doesn't outlive the machine either. */
+    /** Leaves the lease behind for the next agent. Needs no sync: the server that holds the lease doesn't outlive the machine either. */
     void leave(long remainingNanos) throws IOException {
         String ends = (uptime.nanos() + remainingNanos - RESOLUTION_NANOS) + "\n";
         try (FileChannel channel = Durable.anew(file)) {
@@ -46,10 +50,10 @@ final class LeftLease {
     }
 
     /**
-     * Takes over what was left; it is there once only.
+     * Takes over the lease that was left; it can be taken only once.
      *
-     * @param longestNanos no permission is longer: what is, is of another boot
-     * @return how long it still runs, 0 or less where it is over; {@link Long#MIN_VALUE} where none was left
+     * @param longestNanos the longest possible lease; a longer lease is from another boot
+     * @return how long the lease still runs, 0 or less if it is over; {@link Long#MIN_VALUE} if none was left
      */
     long take(long longestNanos) throws IOException {
         if (!Files.exists(file)) {

@@ -15,7 +15,7 @@ import org.haarbiter.time.Ticker;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Pages of the agent's that anybody may read who reaches the port, as long as he doesn't ask too often. The agent's own thread is never asked. */
+/** A port with pages of the agent that any client may read, within a rate limit. The agent's own thread is never asked. */
 final class OpenPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OpenPort.class);
     private static final int THREADS = 2;
@@ -31,12 +31,12 @@ final class OpenPort implements AutoCloseable {
     /**
      * Listens at once.
      *
-     * @param name in the log and in metrics
-     * @param address port 0 takes any that is free
-     * @param atOnce how many requests an address has; 1 or more
-     * @param perSecond how many it gets back each second; 1 or more
-     * @param pages for any thread
-     * @throws IOException naming the address, where it can't listen there
+     * @param name the port's name in the log and in metrics
+     * @param address the address to listen on; port 0 takes any free port
+     * @param atOnce the largest burst of requests from one address; 1 or more
+     * @param perSecond the number of further requests that an address may make each second; 1 or more
+     * @param pages makes the page for a URI; called on any thread
+     * @throws IOException if the address can't be bound; the message names the address
      */
     OpenPort(String name, InetSocketAddress address, int atOnce, int perSecond, Function<URI, Reply> pages)
             throws IOException {
@@ -59,7 +59,7 @@ final class OpenPort implements AutoCloseable {
         return port.port();
     }
 
-    /** What was refused, for metrics. */
+    /** The port's limits, with its refusals, for metrics. */
     PortLimits limits() {
         return port.limits();
     }

@@ -9,11 +9,11 @@ import java.util.function.Function;
 import org.haarbiter.http.HttpPort.Reply;
 import org.haarbiter.http.MetricsText;
 
-/** What the agent's open ports show. For any thread. */
+/** The pages that the agent's open ports show. For any thread. */
 final class Pages {
     private Pages() {}
 
-    /** For load balancers: a status, and a JSON object that says why. */
+    /** The health page for load balancers: a status, and a JSON object that says why. */
     static Function<URI, Reply> health(HealthAnswers answers) {
         return uri -> {
             HealthAnswers.Answer answer = answers.answer(uri.getPath(), uri.getRawQuery());
@@ -21,7 +21,7 @@ final class Pages {
         };
     }
 
-    /** Of numbers and texts. Jackson's mapper would take 4 MB of each agent's memory for this. */
+    /** Writes a JSON object of numbers and texts. Jackson's mapper would take 4 MB of each agent's memory for this. */
     private static String json(Map<String, Object> members) {
         StringJoiner object = new StringJoiner(",", "{", "}");
         members.forEach((name, value) ->
@@ -33,7 +33,7 @@ final class Pages {
         return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
     }
 
-    /** For Prometheus, at whatever path it asks for. */
+    /** The metrics page for Prometheus, at whatever path it asks for. */
     static Function<URI, Reply> metrics(CollectorRegistry registry) {
         return uri -> new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(registry));
     }

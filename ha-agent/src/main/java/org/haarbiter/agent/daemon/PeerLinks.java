@@ -33,15 +33,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The links among the agents of one group: each accepts, and that of the primary keeps one open to each of its peers, so that
+ * The links among the agents of one group. Every agent accepts links, and the primary's agent keeps a link open to each peer. So
  * nothing must be set up once the masters are gone. Confined to the thread of the agent's links.
  */
 final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerLinks.class);
 
     /**
-     * The list changes with each switch, and nobody needs the links before a lease has run out: what opening and closing them takes
-     * mustn't be taken from the switch.
+     * How long the list of peers must stay the same before the links follow it. The list changes with each switch, and nobody needs the
+     * links before a lease has run out. Opening and closing them must not take time from the switch.
      */
     private static final long SETTLE_NANOS = 250_000_000L;
 
@@ -60,10 +60,10 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     /**
      * Listens at once.
      *
-     * @param group whose agents these are
-     * @param asked answers another agent's request; the second says whether that agent is known to be at a host
+     * @param group the group that these agents belong to
+     * @param asked answers another agent's request; its second argument tests whether that agent is known to be at a given host
      * @param answered takes another agent's answer
-     * @throws IOException naming the address, where it can't be bound
+     * @throws IOException if the address can't be bound; the message names the address
      */
     PeerLinks(
             String group,
@@ -85,7 +85,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         server.start();
     }
 
-    /** Keeps a link to each of these and to nobody else, once they have been the same for a moment. */
+    /** Keeps a link to exactly these peers, once the list has been the same for a moment. */
     @Override
     public void keep(PeerList list) {
         long now = ticker.nanos();
@@ -123,7 +123,10 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         }
     }
 
-    /** Another member's agent is at this host: strangers elsewhere can't keep it from asking. Any thread; blocks where it is a name. */
+    /**
+     * Marks this host as that of another member's agent, so that strangers elsewhere can't keep that agent from asking. Any thread;
+     * blocks if the host is a name.
+     */
     void expect(String host) {
         try {
             server.expect(InetAddress.getByName(host));
@@ -137,7 +140,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         LinkClient.sendToAll(peers.values(), request);
     }
 
-    /** What would fence this primary if the masters were lost now, as sentences. */
+    /** The link failures that would fence this primary if the masters were lost now, as sentences. */
     List<String> problems() {
         List<String> problems = new ArrayList<>();
         peers.forEach((member, link) -> {
@@ -155,7 +158,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         server.close();
     }
 
-    /** What the port for peers refuses. */
+    /** The limits of the port for peers, with its refusals. */
     PortLimits limits() {
         return server.limits();
     }
@@ -183,7 +186,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         }
     }
 
-    /** Of one peer, which answers for itself alone. */
+    /** The listener for the answers of one peer, which may answer only for itself. */
     private record Answers(String member, Consumer<PeerAnswer> answered) implements LinkClientListener {
         @Override
         public void connected(Endpoint remote) {

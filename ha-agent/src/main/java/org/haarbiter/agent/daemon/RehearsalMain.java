@@ -22,7 +22,7 @@ final class RehearsalMain {
     private static final Duration START_LIMIT = Duration.ofSeconds(30);
     private static final long POLL_NANOS = 20_000_000;
 
-    /** What masters and hactl say to each other. */
+    /** The package of the messages between masters and hactl. */
     private static final String OF_HACTL = "org/haarbiter/admin/";
 
     private RehearsalMain() {}
@@ -59,8 +59,9 @@ final class RehearsalMain {
     }
 
     /**
-     * Of this program everything: most of it is needed only once a server answers. Not of its libraries: the whole archive counts to
-     * an agent's memory, and with the clients of Redis and Elasticsearch in it that was 8 MB more.
+     * Loads this program's classes from the jar of the given class; most are needed only once a server answers. The libraries' classes
+     * are left out, since the whole archive counts to an agent's memory. With the clients of Redis and Elasticsearch in it, that was
+     * 8 MB more.
      */
     private static void loadClassesBeside(Class<?> one) throws IOException, URISyntaxException, ClassNotFoundException {
         Path jar =

@@ -28,12 +28,12 @@ final class SourceTrials implements AutoCloseable {
     private static final long TURN_MILLIS = 1_000;
     private static final Duration LIMIT = Duration.ofSeconds(3);
 
-    /** Servers start together, and who has only just started is in nobody's way yet. */
+    /** The delay before the first trial. Servers start together, and a server that has only just started is in nobody's way yet. */
     private static final long FIRST_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private static final long EACH_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** One failure may be chance. */
+    /** The delay before a trial is repeated after its first failure, which may be chance. */
     private static final long AGAIN_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private static final int MOST_BY_CHANCE = 1;
@@ -46,16 +46,16 @@ final class SourceTrials implements AutoCloseable {
     private volatile SortedMap<String, Endpoint> wanted = Collections.emptySortedMap();
     private volatile SortedMap<String, Unreached> unreached = Collections.emptySortedMap();
 
-    /** Written by the thread that hears answers. */
+    /** The newest term of a leader that has answered. Written by the thread that hears answers. */
     private long term;
 
-    /** By member. Only the trials' thread uses it. */
+    /** The trials, by member. Only the trials' thread uses the map. */
     private final Map<String, Trial> trials = new HashMap<>();
 
     /**
      * Nothing is tried before {@link #start}.
      *
-     * @param engine why a server can't be followed, within a limit; null where it can
+     * @param engine says, within a time limit, why a server can't be followed; null if it can be followed
      */
     SourceTrials(BiFunction<Endpoint, Duration, @Nullable Unreached> engine, Ticker ticker) {
         this.engine = engine;
@@ -71,7 +71,7 @@ final class SourceTrials implements AutoCloseable {
         thread.scheduleWithFixedDelay(this::turn, TURN_MILLIS, TURN_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** A leader has answered, and names who is to be tried. One thread at a time. */
+    /** Takes a leader's goal, which names the members to try. One thread at a time. */
     void told(Goal goal) {
         if (goal.term() >= term) {
             term = goal.term();
@@ -84,7 +84,7 @@ final class SourceTrials implements AutoCloseable {
         return unreached;
     }
 
-    /** Tries whoever is due. */
+    /** Tries the members whose trial is due. */
     void turn() {
         try {
             SortedMap<String, Endpoint> members = wanted;

@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What systemd runs when the agent has ended, in whatever way: ExecStopPost in {@code conf/systemd/ha-agent@.service}. Nobody keeps
- * the server's lease any more, so it is fenced, unless the agent stopped in good order or the server is a replica at its work.
- * The agent that starts next opens it again where it still may.
+ * The hook that systemd runs when the agent has ended, in whatever way: ExecStopPost in {@code conf/systemd/ha-agent@.service}.
+ * Nobody keeps the server's lease any more, so the hook fences the server. It doesn't if the agent stopped in good order, or if the
+ * server is a working replica. The next agent opens the server again if it still may.
  */
 final class StopHook {
     /** The first argument of ha-agent. */
@@ -24,10 +24,16 @@ final class StopHook {
     private static final Logger LOG = LoggerFactory.getLogger(StopHook.class);
     private static final long RETRY_NANOS = 20_000_000;
 
-    /** With the time in which systemd finds that the agent stands still it is less than the masters wait for. */
+    /**
+     * The time that a slow server gets to close. Added to the time in which systemd notices a stalled agent, it is less than the masters
+     * wait.
+     */
     private static final long CLOSING_NANOS = 1_000_000_000;
 
-    /** One that isn't there at all has no process that could write; the next agent waits for this hook. */
+    /**
+     * The time limit if the server isn't there at all. Such a server has no process that could write, and the next agent waits for this
+     * hook.
+     */
     private static final Duration ABSENT_LIMIT = Duration.ofSeconds(2);
 
     private StopHook() {}
@@ -53,11 +59,11 @@ final class StopHook {
     }
 
     /**
-     * Fences the server where it must be.
+     * Fences the server if it must be fenced.
      *
-     * @param look the longest a look at the server may take
+     * @param look the longest a probe of the server may take
      * @param fence the longest a fence may take
-     * @param limit how long it is tried
+     * @param limit how long the hook goes on trying
      * @return whether it is sure now that the server takes no writes
      */
     static boolean fence(Engine engine, Duration look, Duration fence, Duration limit) {
@@ -113,15 +119,18 @@ final class StopHook {
         }
     }
 
-    /** Nobody hears of its writes once its replicas are sealed, and nobody is promoted before: it needn't be killed for being slow. */
+    /**
+     * True if the server needn't be killed for being slow to close. No client hears of its writes once its replicas are sealed, and no
+     * member is promoted before that.
+     */
     private static boolean slowToClose(Engine engine, Observation seen) {
         return seen.acknowledgersRequired() > 0
                 && engine.traits().positionKind().acknowledgersLimit() > 0;
     }
 
     /**
-     * Its source may be gone for good, or be a primary again some day: nobody counts on what a server without an agent acknowledges
-     * to that one.
+     * Seals the server. Its source may be gone for good, or be a primary again some day. Nobody counts on what a server without an agent
+     * acknowledges to that source.
      */
     private static void seal(Engine engine, Duration limit) {
         try {

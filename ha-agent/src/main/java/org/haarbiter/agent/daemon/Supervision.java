@@ -14,17 +14,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The service manager that an agent runs under: what it is told, and what it would do about an agent that ends or stands still. For
- * the latter systemd itself is asked, which knows the unit as it is in force with all its drop-ins, and whose main process must be this
- * one: a variable that a unit sets would still be there when the hook is not. Any thread.
+ * The service manager that an agent runs under: what it is told, and what it would do if the agent ended or stood still. For the
+ * latter this class asks systemd itself, which knows the unit as it is in force, with all its drop-ins. The unit's main process must
+ * be this process. A variable that a unit sets wouldn't do: it would still be there when the hook is not. Any thread.
  */
 public final class Supervision {
     private static final Logger LOG = LoggerFactory.getLogger(Supervision.class);
 
-    /** In the unit: {@code Environment=HA_AGENT_UNIT=%n}. */
+    /** The environment variable that names the unit. The unit sets it with {@code Environment=HA_AGENT_UNIT=%n}. */
     static final String UNIT = "HA_AGENT_UNIT";
 
-    /** From the watchdog's verdict until the server is fenced, in ms: a kill, a Java start, a login, a fence, on a busy machine. */
+    /**
+     * The time from the watchdog's verdict until the server is fenced, in ms. It covers a kill, a Java start, a login and a fence, on a
+     * busy machine.
+     */
     static final int HOOK_MILLIS = 1_000;
 
     private static final long ASK_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -49,15 +52,15 @@ public final class Supervision {
         this.timing = timing;
     }
 
-    /** Nobody. */
+    /** The supervision of an agent without a service manager. */
     public static Supervision none() {
         return new Supervision(Supervisor.none(), "", 0, Path.of(""), Timing.Profile.NORMAL.timing());
     }
 
     /**
-     * Whoever the environment names; begins to ask what it would do, each minute.
+     * The supervision by the service manager that the environment names. Begins to ask each minute what that manager would do.
      *
-     * @param settings the file as it was given to this process: the hook must have been given the same
+     * @param settings the settings file as it was given to this process; the hook must have been given the same file
      */
     static Supervision of(Map<String, String> environment, long pid, Path settings, Timing timing) {
         Supervision supervision = new Supervision(
@@ -70,12 +73,12 @@ public final class Supervision {
         return supervision;
     }
 
-    /** Who is told. */
+    /** The service manager that the agent reports to. */
     Supervisor supervisor() {
         return supervisor;
     }
 
-    /** What there is evidence of. */
+    /** The guard of the server, as far as there is evidence of it. */
     Guard guard() {
         return guard;
     }
@@ -89,7 +92,7 @@ public final class Supervision {
         }
     }
 
-    /** What the watchdog's time and the hook come to. */
+    /** The guard that results from the watchdog's time and the stop hook. */
     static Guard guard(long watchdogMillis, boolean hook, Timing timing) {
         if (watchdogMillis == 0 || !hook) {
             return new Guard(
@@ -118,7 +121,7 @@ public final class Supervision {
         }
     }
 
-    /** What an agent says at its start of how its server is guarded. */
+    /** The sentence that an agent logs at its start about how its server is guarded. */
     static String sentence(Guard guard, long watchdogMillis, @Nullable String hookMissing, Timing timing) {
         String fenced = "if this agent ends or stands still its server is fenced within " + guard.withinMillis()
                 + " ms (watchdog " + watchdogMillis + ", hook " + HOOK_MILLIS + ")";
@@ -137,7 +140,7 @@ public final class Supervision {
         };
     }
 
-    /** Null where the hook is there; otherwise a sentence. */
+    /** Asks systemd for the stop hook. The result is null if the hook is there, otherwise a sentence. */
     private @Nullable String ask() {
         if (unit.isEmpty()) {
             return "its unit isn't known (must have Environment=" + UNIT + "=%n)";
@@ -168,7 +171,7 @@ public final class Supervision {
         }
     }
 
-    /** What speaks against a hook, by what systemctl shows of the unit; null where it is there, and for this agent. */
+    /** The reason why the stop hook doesn't count, from what systemctl shows of the unit. Null if the hook is there, and for this agent. */
     static @Nullable String hookMissing(String shown, long pid, Path settings) {
         boolean main = false;
         boolean hook = false;

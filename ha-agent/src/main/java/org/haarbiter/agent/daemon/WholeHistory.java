@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the next agent of which run of the server this one knew that it held everything it ever acknowledged: an agent that is restarted
- * in the middle of a switch must know no less than the one before. For the loop's thread.
+ * Tells the next agent which server process was known to hold everything it ever acknowledged. An agent that is restarted in the
+ * middle of a switch must know no less than its predecessor. For the loop's thread.
  */
 final class WholeHistory {
     private static final Logger LOG = LoggerFactory.getLogger(WholeHistory.class);
@@ -19,12 +19,16 @@ final class WholeHistory {
     private final Path file;
     private String saved = "";
 
-    /** @param directory exists */
+    /**
+     * Keeps its file in the given directory.
+     *
+     * @param directory the directory, which must exist
+     */
     WholeHistory(Path directory) {
         this.file = directory.resolve("whole-history");
     }
 
-    /** The run of the server; empty where none is known. */
+    /** Reads which server process had a whole history; empty if none is known. */
     String read() throws IOException {
         if (Files.exists(file)) {
             saved = Files.readString(file).strip();
@@ -32,7 +36,7 @@ final class WholeHistory {
         return saved;
     }
 
-    /** Writes what is new of it, as {@link org.haarbiter.agent.core.AgentCore#wholeHistory} says it. */
+    /** Writes the value of {@link org.haarbiter.agent.core.AgentCore#wholeHistory} to the file, if the value is new. */
     void saw(String now, Executor writer) {
         if (now.isEmpty() || now.equals(saved)) {
             return;

@@ -7,11 +7,11 @@ import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The end of a server's certificate. Connections that are there go on after it, so that nobody notices before a switch, when all clients and
- * replicas connect anew.
+ * Warns of the expiry of a server's certificate. Existing connections go on after the expiry. So nobody would notice it before a
+ * switch, when all clients and replicas connect anew.
  */
 public final class CertificateEnd {
-    /** As long as the alert on the certificates of masters and agents looks ahead. */
+    /** The warning period before the expiry. The alert on the certificates of masters and agents looks ahead just as far. */
     private static final Duration SOON = Duration.ofDays(14);
 
     private CertificateEnd() {}

@@ -1,6 +1,6 @@
 package org.haarbiter.agent.engine;
 
-/** Told of the end of a server process; must return at once. */
+/** A listener that is told of the end of a server process; must return at once. */
 @FunctionalInterface
 public interface DeathListener {
     /**

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public interface Engine extends AutoCloseable {
 
-    /** What rules and agent may know of the engine without knowing its name; constant. */
+    /** The traits that rules and agent may know of the engine without knowing its name; constant. */
     Traits traits();
 
     /**
@@ -50,28 +50,28 @@ public interface Engine extends AutoCloseable {
      */
     void fence(Duration limit, Patience patience) throws EngineException;
 
-    /** The same for a server that must be closed now. */
+    /** Fences a server that must be closed now, without any patience. */
     default void fence(Duration limit) throws EngineException {
         fence(limit, Patience.NONE);
     }
 
     /**
      * Refuses new client writes but leaves replication to the replicas running: the first step of a planned switch.
-     * Throws, with writes open again, where running statements don't let it happen in time.
+     * Throws, with writes open again, if running statements don't let that happen in time.
      *
-     * @return what the command itself saw of the server after it had refused them, the final position among it: all clients
-     *     wait for whoever waits for that; null where only a look can tell
+     * @return the command's own observation of the server after writes were refused, with the final position. All clients wait while
+     *     the switch waits for that position. Null if only a probe can tell
      */
     @Nullable
     Observation drain(Duration limit) throws EngineException;
 
     /**
-     * Stops receiving from, and acknowledging to, any source; what was received goes on being applied. Of a server that was a
-     * primary, ends the commits that still wait for acknowledgements, if need be by killing it. When it returns, the position
-     * that {@link #observe} reports is final.
+     * Stops receiving from, and acknowledging to, any source; what was received goes on being applied. On a former primary it ends the
+     * commits that still wait for acknowledgements, if need be by killing the server. When the call returns, the position that
+     * {@link #observe} reports is final.
      *
-     * @return what the command itself saw of the server after it had stopped the input: it spares whoever waits for the
-     *     position a look; null where only a look can tell
+     * @return the command's own observation of the server after the input was stopped, which saves a probe for the position. Null if
+     *     only a probe can tell
      */
     @Nullable
     Observation seal(Duration limit) throws EngineException;
@@ -92,8 +92,8 @@ public interface Engine extends AutoCloseable {
     /**
      * Sets how many acknowledgements each commit of this open primary waits for, without time limit; 0 for none.
      *
-     * @param before how many they were last seen to wait for; where it is another number now, somebody else has changed it: this
-     *     throws and changes nothing, so that a look can tell of it first
+     * @param before the number that commits were last seen to wait for. If the number differs now, somebody else has changed it. The
+     *     call then throws and changes nothing, so that a probe can report the change first
      */
     void requireAcknowledgers(int before, int acknowledgers, Duration limit) throws EngineException;
 
@@ -134,18 +134,17 @@ public interface Engine extends AutoCloseable {
     void rebuild(Endpoint donor, Progress progress, Duration limit) throws EngineException;
 
     /**
-     * Tries whether a replica beside this agent could follow that server: it connects and logs in as one, with what replication here
-     * would use, and begins no copy. Called by a thread of its own. One that is fenced or starting is no problem.
+     * Tries whether a replica beside this agent could follow the given server. It connects and logs in as a replica, with what
+     * replication here would use, and begins no copy. Called by a thread of its own. A server that is fenced or starting is no problem.
      *
-     * @param server another of the group, as its replicas reach it
-     * @return why it couldn't; null where it could, where that can't be told,
-     *     and where members don't follow each other
+     * @param server another server of the group, as its replicas reach it
+     * @return why a replica couldn't follow; null if it could, if that can't be told, or if members don't follow each other
      */
     default @Nullable Unreached unreachable(Endpoint server, Duration limit) {
         return null;
     }
 
-    /** What the ports refuse that it has of its own. */
+    /** The limits of the engine's own ports, with their refusals. */
     default List<PortLimits> ports() {
         return List.of();
     }

@@ -10,16 +10,19 @@ import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One look at the server. The fields mean what the same fields of {@link org.haarbiter.words.Sighting} mean.
+ * The result of one probe of the server. The fields mean what the same fields of {@link org.haarbiter.words.Sighting} mean.
  *
- * @param acknowledging as a replica it acknowledges what it receives, or would
- * @param rebuilding a {@link Engine#rebuild} began and hasn't succeeded: what the positions say is worth nothing, and the
- *     server may be empty. {@code problems} then begin with a sentence about it
- * @param priority as the server's own settings have it; 0 where they forbid its promotion
- * @param node the node beside this agent, where the member is a cluster; null where it is one server
- * @param told the server itself has told of its positions in this look; otherwise the rest holds what was last known of the same instance
- * @param fitness what speaks for or against its promotion, as far as the engine can tell; its {@code unreached} is the agent's to find out
- * @param restartDrops by its settings each start drops what it had received and not applied, though its engine may keep it
+ * @param acknowledging true if the server, as a replica, acknowledges what it receives, or would
+ * @param rebuilding true if a {@link Engine#rebuild} began and hasn't succeeded: the positions are worthless, and the server may be
+ *     empty. {@code problems} then begin with a sentence about the rebuild
+ * @param priority the priority in the server's own settings; 0 if they forbid its promotion
+ * @param node the node beside this agent if the member is a cluster; null if the member is one server
+ * @param told true if the server itself reported its positions in this probe. Otherwise the other fields hold the last known values
+ *     of the same instance
+ * @param fitness the reasons for or against the server's promotion, as far as the engine can tell; the agent finds out
+ *     {@code unreached}
+ * @param restartDrops true if the server's settings make each start drop received but unapplied changes, though its engine could
+ *     keep them
  */
 public record Observation(
         ServerState state,
@@ -47,10 +50,10 @@ public record Observation(
         boolean told,
         boolean restartDrops) {
 
-    /** Of engines whose servers know of no priority. */
+    /** The priority for engines whose servers have no priority setting. */
     public static final int USUAL_PRIORITY = 100;
 
-    /** Of one that is promoted where nobody else could be. */
+    /** The priority of a member that is promoted only if no other member could be. */
     public static final int LAST_PRIORITY = Sighting.LAST_PRIORITY;
 
     /** Copies the list. */
@@ -58,7 +61,7 @@ public record Observation(
         problems = List.copyOf(problems);
     }
 
-    /** Of a server that isn't being rebuilt, and has no priority of its own. */
+    /** Creates an observation of a server that isn't being rebuilt and has no priority of its own. */
     public Observation(
             ServerState state,
             String detail,
@@ -105,17 +108,17 @@ public record Observation(
                 false);
     }
 
-    /** The same, of which the server itself has told or hasn't. */
+    /** A copy that says whether the server itself reported its positions. */
     public Observation toldByServer(boolean now) {
         return with(state, detail, writable, receiving, applying, sourceHeardMillis, now);
     }
 
-    /** Another agent, beside the node that its cluster has elected, speaks for the member and carries out what the masters want. */
+    /** True if another agent, beside the cluster's elected node, speaks for the member and carries out the masters' orders. */
     public boolean standsBy() {
         return node != null && !node.elected();
     }
 
-    /** A server in this state of which nothing else is known. */
+    /** An observation of a server of which only the state is known. */
     public static Observation unseen(ServerState state, String detail, String instance) {
         return new Observation(
                 state, detail, instance, "", "", false, null, false, false, "", "", -1, -1, -1, 0, false, -1,
@@ -123,32 +126,32 @@ public record Observation(
     }
 
     /**
-     * The same instance, of which only this is known now. A {@link ServerState#DEAD} one takes no writes and no replication any
-     * more.
+     * A copy for the same instance, of which only the given state is known now. A {@link ServerState#DEAD} server takes no writes and no
+     * replication any more.
      *
-     * @param heardMillis how long ago its replication heard the source; -1 where that isn't known
+     * @param heardMillis how long ago the server's replication heard the source; -1 if unknown
      */
     public Observation inState(ServerState now, String why, long heardMillis) {
         boolean ended = now == ServerState.DEAD;
         return with(now, why, writable && !ended, receiving && !ended, applying && !ended, heardMillis, false);
     }
 
-    /** The same, but it takes no writes any more. */
+    /** A copy in which the server takes no writes any more. */
     public Observation takingNoWrites() {
         return with(state, detail, false, receiving, applying, sourceHeardMillis, told);
     }
 
-    /** The same with another fitness. */
+    /** A copy with another fitness. */
     public Observation withFitness(Fitness other) {
         return judged(priority, other, restartDrops);
     }
 
-    /** The same with another priority. */
+    /** A copy with another priority. */
     public Observation withPriority(int other) {
         return judged(other, fitness, restartDrops);
     }
 
-    /** The same of a server that drops at each start what it hadn't applied, or doesn't. */
+    /** A copy that says whether the server drops unapplied changes at each start. */
     public Observation droppingAtRestart(boolean drops) {
         return judged(priority, fitness, drops);
     }
@@ -217,7 +220,7 @@ public record Observation(
     }
 
     /**
-     * The same, of a server whose data isn't whole.
+     * A copy that marks the server's data as incomplete.
      *
      * @param why a sentence for an operator, which goes first among the problems
      */

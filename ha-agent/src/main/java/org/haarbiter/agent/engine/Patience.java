@@ -1,15 +1,15 @@
 package org.haarbiter.agent.engine;
 
-/** How long a server that is slow to close may be asked before it must be killed. */
+/** The time that a server that is slow to close may still be given before it must be killed. */
 @FunctionalInterface
 public interface Patience {
 
-    /** None: it has the least time that the engine gives each server. */
+    /** No extra time: the server gets only the minimum that the engine gives every server. */
     Patience NONE = () -> 0;
 
     /**
-     * What is left, in ns; 0 where nothing is. It may grow while a fence is under way, since a lease may be renewed meanwhile. Any
-     * thread.
+     * The time left, in ns; 0 if there is none. It may grow during a fence, since a lease may be renewed meanwhile. Any thread may call
+     * this.
      */
     long leftNanos();
 }

@@ -1,14 +1,14 @@
 package org.haarbiter.agent.engine;
 
-/** Told how far a copy has come; must return at once. */
+/** A listener for the progress of a copy; it must return at once. */
 @FunctionalInterface
 public interface Progress {
     /**
-     * The copy goes on.
+     * Reports the progress of the copy.
      *
-     * @param stage what is being done, in words for an operator
-     * @param doneBytes how much has been copied
-     * @param totalBytes how much there is in all, as estimated; -1 where that isn't known
+     * @param stage the current stage, in words for an operator
+     * @param doneBytes the bytes copied so far
+     * @param totalBytes the estimated total; -1 if unknown
      */
     void at(String stage, long doneBytes, long totalBytes);
 }

@@ -3,10 +3,10 @@ package org.haarbiter.agent.engine;
 import org.haarbiter.words.PositionKind;
 
 /**
- * What may be known of an engine without knowing its name.
+ * The properties of an engine that callers may use without knowing its name.
  *
- * @param name for people
+ * @param name the engine's name, for operators
  * @param positionKind how positions are compared
- * @param historySurvivesRestart what was received and acknowledged is still held after a restart of the server
+ * @param historySurvivesRestart true if the server still holds received and acknowledged changes after a restart
  */
 public record Traits(String name, PositionKind positionKind, boolean historySurvivesRestart) {}

@@ -1,4 +1,4 @@
-/** The engine SPI: what the agent needs of a database server, in the words of the design. */
+/** The engine SPI: the operations that the agent needs of a database server, in the words of the design. */
 @NullMarked
 package org.haarbiter.agent.engine;
 

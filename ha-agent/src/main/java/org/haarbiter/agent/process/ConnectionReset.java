@@ -40,7 +40,7 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int LISTEN_STATE = 10;
     private static final int SYN_SENT_STATE = 2;
 
-    /** Established, syn-recv, fin-wait 1 and 2, close-wait: a client may wait at the other end of each. */
+    /** The TCP states in which a client may be waiting at the other end: established, syn-recv, fin-wait 1 and 2, close-wait. */
     private static final int OPEN_STATES = 1 << 1 | 1 << 3 | 1 << 4 | 1 << 5 | 1 << 8;
 
     private static final int BATCH = 400;
@@ -127,12 +127,12 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     /**
-     * Ends the connections that the server itself has opened to another's port: replication's, and those by which it
-     * takes its leave of a source that doesn't answer any more.
+     * Ends the connections that the server itself has opened to another server's port. These are replication's, and those by which it
+     * signs off from a source that doesn't answer any more.
      *
-     * @param port the other's port
-     * @param owner the server; nobody else's connections are touched
-     * @return how many were ended; -1 where they can't be
+     * @param port the other server's port
+     * @param owner the server; no other process's connections are touched
+     * @return the number of connections ended; -1 if they can't be ended
      */
     public synchronized int resetOutgoing(int port, ServerProcess owner) {
         if (unavailable != null || fd < 0) {
@@ -172,11 +172,11 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     /**
-     * Ends them, and closes what listens there, so that new connections are refused.
+     * Ends all connections to the server's port and address, and closes the listeners there, so that new connections are refused.
      *
-     * @param dying whether what listened there a moment ago was a server that is dying. Asked after the listeners were found: a successor that
-     *     is there already would listen nowhere for ever
-     * @return how many sockets were ended; -1 where they can't be
+     * @param dying whether the listeners just found belong to a dying server. Asked after they were found: a successor that is already
+     *     there would otherwise lose its listener for good
+     * @return the number of sockets ended; -1 if they can't be ended
      */
     public int reset(BooleanSupplier dying) {
         return reset(true, dying);

@@ -30,11 +30,11 @@ public final class DeathWatch implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Watches nothing before {@link #watch}.
+     * Creates a watch that watches nothing before {@link #watch}.
      *
-     * @param address of the server, for messages
-     * @param watchMillis how often to look although no event came, 1 to 1000 ms
-     * @param reset of the connections at that address; stays the caller's
+     * @param address the server's address, for messages
+     * @param watchMillis how often to check the process although no event came, 1 to 1000 ms
+     * @param reset resets the connections at that address; the caller still owns it
      */
     public DeathWatch(Endpoint address, int watchMillis, ConnectionReset reset) {
         this.address = address;
@@ -56,7 +56,7 @@ public final class DeathWatch implements AutoCloseable {
         watch.watch(process);
     }
 
-    /** Looks at once, from the calling thread. */
+    /** Checks the process at once, on the calling thread. */
     public void recheck() {
         watch.recheck();
     }

@@ -134,12 +134,12 @@ final class ExitEvents implements AutoCloseable {
         return unavailable;
     }
 
-    /** Readable when there may be an event; -1 where there are none. */
+    /** A file descriptor that is readable when there may be an event; -1 if events are unavailable. */
     int fd() {
         return fd;
     }
 
-    /** Hears of this process's threads from now on, and of no other's. Throws where the kernel takes no filter. */
+    /** Listens for the threads of this process from now on, and of no other. Throws if the kernel accepts no filter. */
     void of(int process) {
         pid = process;
         // Words are loaded in network order, whatever the machine's is.
@@ -190,7 +190,7 @@ final class ExitEvents implements AutoCloseable {
         return any;
     }
 
-    /** Does this datagram say that a thread of the process has ended, or that its memory is being dumped? */
+    /** True if this datagram says that a thread of the process has ended, or that its memory is being dumped. */
     static boolean tellsOfEnd(ByteBuffer datagram, int length, int process) {
         if (!isEvent(datagram, length)) {
             return false;

@@ -14,11 +14,11 @@ public final class FileRights {
     private FileRights() {}
 
     /**
-     * What keeps a process from making files in a directory, with what mends it; null where nothing does.
+     * The reason why a process can't create files in a directory, with the remedy; null if it can.
      *
-     * @param pid as this host has it
-     * @param directory absolute, as the process sees it
-     * @throws IOException where it can't be seen, for the agent is another user
+     * @param pid the process's pid on this host
+     * @param directory an absolute path, as the process sees it
+     * @throws IOException if the agent can't see the directory, because it runs as another user
      */
     public static @Nullable String problem(int pid, Path directory) throws IOException {
         List<String> status = Files.readAllLines(Path.of("/proc/" + pid + "/status"));

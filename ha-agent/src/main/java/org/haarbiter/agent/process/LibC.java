@@ -4,7 +4,7 @@ import com.sun.jna.LastErrorException;
 import com.sun.jna.Native;
 import com.sun.jna.Pointer;
 
-/** The system calls that Java 17 has no words for. Every failure is a {@link LastErrorException} with the errno. */
+/** The system calls for which Java 17 has no API. Every failure is a {@link LastErrorException} with the errno. */
 final class LibC {
     static final int EPERM = 1;
     static final int ENOENT = 2;
@@ -30,7 +30,7 @@ final class LibC {
     static final int MSG_NOSIGNAL = 0x4000;
     static final int MSG_DONTWAIT = 0x40;
 
-    /** The same numbers on every architecture: both calls are younger than their unification. */
+    /** The numbers of the two pidfd system calls. They are the same on every architecture: both were added after numbering was unified. */
     static final long SYS_PIDFD_SEND_SIGNAL = 424;
 
     static final long SYS_PIDFD_OPEN = 434;
@@ -71,7 +71,7 @@ final class LibC {
 
     static native long syscall(long number, long first, long second, long third, long fourth) throws LastErrorException;
 
-    /** What the errno means, for a message. */
+    /** The meaning of the errno, for a message. */
     static String text(LastErrorException e) {
         return switch (e.getErrorCode()) {
             case EPERM -> "not permitted";

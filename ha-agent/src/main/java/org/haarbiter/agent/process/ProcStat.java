@@ -8,7 +8,7 @@ final class ProcStat {
     /** The task is in {@code do_exit}: none of its instructions run again. */
     private static final long PF_EXITING = 0x4;
 
-    /** It was killed by a signal; set also while a core dump holds it before {@code do_exit}. */
+    /** The task was killed by a signal. The flag is also set while a core dump holds the task before {@code do_exit}. */
     private static final long PF_SIGNALED = 0x400;
 
     private static final long SIGKILL_PENDING = 1L << 8;
@@ -75,7 +75,7 @@ final class ProcStat {
         }
     }
 
-    /** When the process started, in clock ticks since boot: with the pid and the boot it names one process for ever. */
+    /** The process's start time, in clock ticks since boot. Together with the pid and the boot it identifies one process for ever. */
     long startTicks() {
         return startTicks;
     }
@@ -84,17 +84,17 @@ final class ProcStat {
         return threads;
     }
 
-    /** It was told to stand still (SIGSTOP), or is being traced. */
+    /** True if the process is stopped (SIGSTOP), or is being traced. */
     boolean stopped() {
         return state == 'T' || state == 't';
     }
 
-    /** Nothing of it is left but its entry: its files are closed, and its parent may have started another. */
+    /** True if only the process's entry is left: its files are closed, and its parent may have started another process. */
     boolean over() {
         return (state == 'Z' || state == 'X') && threads <= 1;
     }
 
-    /** Why the process can't run any instruction more; null where it can. */
+    /** The reason why the process can't run any further instruction; null if it can. */
     @Nullable
     String end() {
         if (state == 'Z' || state == 'X') {

@@ -8,25 +8,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks at the server's process and tells of its end, once for each process. The kernel shows the end in {@code /proc}
- * within a millisecond, while pidfd and sockets report it only after the process's memory was freed: about 90 ms later
- * for each resident gigabyte. Where the kernel tells of threads that end ({@link ExitEvents}), each such event is the
- * moment to look, and an idle watch costs next to nothing; elsewhere it looks every few milliseconds. The pidfd wakes the
- * same loop at once.
+ * Watches the server's process and reports its end, once for each process. The kernel shows the end in {@code /proc} within a
+ * millisecond. Pidfd and sockets report it only after the process's memory was freed: about 90 ms later for each resident gigabyte.
+ * Where the kernel reports thread exits ({@link ExitEvents}), each such event triggers a probe, and an idle watch costs next to
+ * nothing. Elsewhere the watch probes every few milliseconds. The pidfd wakes the same loop at once.
  */
 public final class ProcessWatch implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessWatch.class);
 
-    /** How often to look although no event came: a server with a single thread tells of its end only when it is over. */
+    /** The probe interval while no event comes: a single-threaded server causes an event only when its process is already over. */
     private static final int BELT_MILLIS = 500;
 
     /**
-     * How often to look where no events come. A look every 2 ms takes 4 % of a core; every 10 ms should take a fifth. The
-     * notice is then 5 ms late on average. The pidfd wakes at once, but the kernel reports by it only after the memory was freed.
+     * The probe interval where the kernel sends no events. A probe every 2 ms takes 4 % of a core; every 10 ms should take a fifth of
+     * that. The notice is then 5 ms late on average. The pidfd wakes the loop at once, but fires only after the memory was freed.
      */
     private static final int WITHOUT_EVENTS_MILLIS = 10;
 
-    /** After an event the kernel may show nothing yet, or it was only a client's thread; so look again a few times. */
+    /** The number of probes after an event. The kernel may show nothing yet, or only a client's thread has ended. */
     private static final int LOOKS_AFTER_EVENT = 3;
 
     private final int watchMillis;
@@ -39,8 +38,8 @@ public final class ProcessWatch implements AutoCloseable {
     /**
      * Starts the watching thread, with nothing to watch yet.
      *
-     * @param watchMillis how often to look, 1 to 1000 ms: always where the kernel doesn't tell of threads that end, and
-     *     for a few times after it did
+     * @param watchMillis the probe interval, 1 to 1000 ms. It always applies where the kernel doesn't report thread exits, and
+     *     otherwise for a few probes after such an event
      */
     public ProcessWatch(int watchMillis, DeathListener listener) {
         if (watchMillis < 1 || watchMillis > 1000) {
@@ -59,7 +58,7 @@ public final class ProcessWatch implements AutoCloseable {
         LockSupport.unpark(thread);
     }
 
-    /** Looks at once, from the calling thread: its connection has ended, which may mean the same of the process. */
+    /** Probes the process at once, on the calling thread. The caller's connection has ended, so the process may have ended too. */
     public void recheck() {
         ServerProcess process = watched;
         if (process != null && process.look() != null) {

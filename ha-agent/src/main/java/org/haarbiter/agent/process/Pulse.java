@@ -6,17 +6,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Tells a server that is slow to answer from one that hangs: by the processor time that it gets meanwhile, and by how crowded the
- * machine is, on which the agent has to wait for its turn as well. One thread.
+ * Tells a slow server from a hung one. It judges by the processor time that the server gets meanwhile, and by how crowded the
+ * machine is. On a crowded machine the agent has to wait for its turn as well. One thread.
  */
 public final class Pulse {
-    /** Of one processor: a server at rest gets less for its own upkeep. */
+    /** The share of one processor from which a server counts as working. An idle server uses less for its own upkeep. */
     private static final int WORKING_PERCENT = 5;
 
-    /** So much of the last ten seconds somebody had to wait for a processor. */
+    /** The machine counts as crowded if some task waited for a processor during this share of the last ten seconds. */
     private static final double CROWDED_PERCENT = 50;
 
-    /** How many times as long a server may be silent there: what it does may not have had its turn yet. */
+    /** The factor by which a server may be silent longer on a crowded machine: it may not have had its turn yet. */
     private static final int CROWDED_FACTOR = 3;
 
     private static final Path PRESSURE = Path.of("/proc/pressure/cpu");
@@ -26,7 +26,7 @@ public final class Pulse {
     private long askedNanos;
     private long processorMillis = -1;
 
-    /** A question goes to this server now. */
+    /** Notes that a request goes to this server now. */
     public void asked(WatchedProcess server, long nowNanos) {
         instance = server.instance();
         askedNanos = nowNanos;
@@ -36,8 +36,8 @@ public final class Pulse {
     /**
      * How long the server may be silent before it counts as hung, in ms.
      *
-     * @param hungMillis where it does nothing
-     * @param busyMillis where it is at work
+     * @param hungMillis the limit for a server that does nothing
+     * @param busyMillis the limit for a server that is working
      */
     public long limitMillis(WatchedProcess server, int hungMillis, int busyMillis, long nowNanos) {
         if (server.stopped()) {

@@ -26,7 +26,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private static final int STAT_BYTES = 1024;
     private static final int USER_TIME = 14;
     private static final int SYSTEM_TIME = 15;
-    /** Of what the kernel counts processor time in for programs, on every machine. */
+    /** The length of the tick in which the kernel reports processor time to programs. It is the same on every machine. */
     private static final int TICK_MILLIS = 10;
 
     private static final List<String> PROGRAMS = List.of("mysqld", "mariadbd");
@@ -45,7 +45,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private volatile @Nullable String end;
     private boolean closed;
 
-    /** Callers of {@link #stepForward} that aren't done: a fence may come beside another command. */
+    /** The number of callers of {@link #stepForward} that aren't done: a fence may run at the same time as another command. */
     private int forward;
 
     private int nicenessBefore;
@@ -69,7 +69,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         return BOOT + "/" + pid + "/" + stat.startTicks();
     }
 
-    /** The task's own file rather than the process's: that one adds up the times of all threads at each reading. */
+    /** The path of the task's own stat file. The process's file isn't used, since it adds up the times of all threads at each reading. */
     private static String statFile(int pid) {
         return "/proc/" + pid + "/task/" + pid + "/stat";
     }
@@ -77,7 +77,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     /**
      * Takes hold of a process.
      *
-     * @throws IOException where there is none, or it is in another pid namespace
+     * @throws IOException if there is no such process, or it is in another pid namespace
      */
     public static ServerProcess of(int pid) throws IOException {
         if (pid <= 0) {
@@ -151,7 +151,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         }
     }
 
-    /** The inodes of its open sockets. */
+    /** The inodes of the process's open sockets. */
     Set<Integer> sockets() throws IOException {
         Set<Integer> inodes = new HashSet<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(Path.of("/proc/" + pid + "/fd"))) {
@@ -172,11 +172,11 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Whether it takes connections at that TCP port, on whatever address. An agent with a user of its own doesn't see whose sockets are
-     * whose: then it must be the port of the process's user, and the process one of that program.
+     * True if the process listens at that TCP port, on any address. An agent with a user of its own can't see which process owns a
+     * socket. Then the port must belong to the process's user, and the process must run that program.
      *
-     * @param program what stands in its command line; null where the agent has the server's user, or root
-     * @throws IOException where the agent may not look
+     * @param program a text in the process's command line; null if the agent runs as the server's user or as root
+     * @throws IOException if the agent may not inspect the process
      */
     public boolean listensAt(int port, @Nullable String program) throws IOException {
         Path process = Path.of("/proc/" + pid);
@@ -251,8 +251,8 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Whether its files are closed by now, so that what listens at its port is another process. True where that can't be told. Also after
-     * {@link #close}: whoever watches lets go of a process as soon as it ends.
+     * True if the process's files are closed by now, so that any listener at its port is another process. Also true if that can't be
+     * told. Works after {@link #close} too: a watcher lets go of a process as soon as it ends.
      */
     public boolean over() {
         byte[] text;
@@ -284,10 +284,10 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Waits for its end, then looks. Returns the evidence; null when it hasn't ended. One thread only.
+     * Waits for the process to end, then probes it. Returns the evidence; null if it hasn't ended. One thread only.
      *
-     * @param millis look after so long in any case
-     * @param wakeFd look as soon as there is something to read from it; -1 for nothing
+     * @param millis the longest wait before the probe
+     * @param wakeFd a file descriptor that ends the wait as soon as it is readable; -1 for none
      */
     @Nullable
     String awaitEnd(int millis, int wakeFd) {
@@ -309,7 +309,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     /**
      * Sends SIGKILL to exactly this process; also works when it is stopped. Does nothing when it has ended.
      *
-     * @throws IOException where the agent may not
+     * @throws IOException if the agent may not kill it
      */
     public synchronized void kill() throws IOException {
         signal(LibC.SIGKILL);
@@ -337,8 +337,8 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Lets everybody else on this host go before a process that is ending: its last thread keeps a processor busy with freeing its
-     * memory, for about 90 ms per resident gigabyte, and the other servers of a host with several need it now.
+     * Lowers the priority of an ending process below all others on this host. Its last thread keeps a processor busy freeing memory,
+     * for about 90 ms per resident gigabyte. Other servers on the same host need that processor now.
      */
     public void stepBack() {
         try {
@@ -349,10 +349,10 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Lets the process's first thread go before the caller's, where the agent may (CAP_SYS_NICE): for a server whose work is all in that thread,
-     * while it has little time to answer.
+     * Raises the priority of the process's first thread above the caller's, if the agent may (CAP_SYS_NICE). This is for a server that
+     * does all its work in that thread, while it has little time to answer.
      *
-     * @return gives it the priority that it had, once all who have asked for this are done
+     * @return an action that restores the former priority, once all callers of this method are done
      */
     public synchronized Runnable stepForward() {
         try {
@@ -386,7 +386,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         }
     }
 
-    /** Those that its first thread has made; none where the kernel doesn't tell (CONFIG_PROC_CHILDREN). */
+    /** The child processes of the process's first thread; empty if the kernel doesn't list them (CONFIG_PROC_CHILDREN). */
     private int[] children() throws IOException {
         Path file = Path.of("/proc/" + pid + "/task/" + pid + "/children");
         String all = Files.exists(file) ? Files.readString(file).strip() : "";
@@ -395,7 +395,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 : Arrays.stream(all.split(" ", -1)).mapToInt(Integer::parseInt).toArray();
     }
 
-    /** Lets go of it. {@link #end} keeps what was last seen. */
+    /** Lets go of the process. {@link #end} keeps what was last seen. */
     @Override
     public synchronized void close() {
         if (!closed) {

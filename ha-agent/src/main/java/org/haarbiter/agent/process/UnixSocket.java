@@ -10,7 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * A stream to the server beside us, with a time limit on every wait, and with the server's pid: Java's own has neither.
+ * A stream to the local server, with a time limit on every wait, and with the server's pid. Java's own socket has neither.
  * Threads: one at a time, but {@link #shutdown} from any.
  */
 public final class UnixSocket implements AutoCloseable {
@@ -78,10 +78,10 @@ public final class UnixSocket implements AutoCloseable {
     }
 
     /**
-     * Reads what there is.
+     * Reads the bytes that are available.
      *
      * @return number of bytes, at least 1; 0 when the deadline (by {@link System#nanoTime}) passed before any came
-     * @throws EOFException at the end
+     * @throws EOFException at the end of the stream
      */
     public int read(byte[] into, int offset, int length, long deadlineNanos) throws IOException {
         try {

@@ -1,4 +1,4 @@
-/** The server's process as the kernel shows it: who it is, whether it ends, its connections, its end by force. Linux only. */
+/** The server's process as the kernel shows it: its identity, whether it is ending, its connections, and killing it. Linux only. */
 @NullMarked
 package org.haarbiter.agent.process;
 

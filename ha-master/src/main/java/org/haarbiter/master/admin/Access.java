@@ -12,28 +12,28 @@ import org.haarbiter.link.PeerRules;
 import org.haarbiter.master.admin.AdminException.Kind;
 import org.jspecify.annotations.Nullable;
 
-/** Who may do what at the admin port. For any thread. */
+/** The access rules of the admin port: they give each caller a role. Thread-safe. */
 public final class Access {
-    /** What somebody is called in the switch log. */
+    /** The form of a caller's name in the switch log. */
     static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._:/+-]{0,99}");
 
     private static final String BEARER = "Bearer ";
     private static final String UNIT = "OU=";
 
     /**
-     * Somebody who has asked.
+     * The sender of a request.
      *
-     * @param name as a certificate or a token proves it; null where nothing is proved, and nothing needs to be
-     * @param role what this one may do
+     * @param name the name that a certificate or a token proves; null if no proof is given or needed
+     * @param role the caller's role
      */
     public record Caller(@Nullable String name, Role role) {}
 
     private final boolean everybody;
 
-    /** Without roles whoever has a certificate may do all. */
+    /** True if there are no roles, so that every holder of a certificate may do everything. */
     private final boolean anyCertificate;
 
-    /** How agents and masters are known, who have no business here; null without TLS. */
+    /** The rules that recognize agents and masters, which may not use this port; null without TLS. */
     private final @Nullable PeerRules rules;
 
     private final SortedMap<String, Role> certificates;
@@ -59,11 +59,11 @@ public final class Access {
     }
 
     /**
-     * Nothing where a request may be answered that says it is for this host ({@link HostHeader}). For what needs no proof of who asks, over a plain
-     * port.
+     * Checks that a request for this host may be answered ({@link HostHeader}). The check is for requests over a plain port that need no
+     * authentication.
      *
-     * @param host the header, with or without a port; null where the request has none
-     * @throws AdminException where it isn't
+     * @param host the header, with or without a port; null if the request has none
+     * @throws AdminException if the host is foreign
      */
     void mayBeFor(@Nullable String host) throws AdminException {
         String name = HostHeader.foreign(host, hosts);
@@ -76,27 +76,28 @@ public final class Access {
     }
 
     /**
-     * Whoever reaches the port may do all.
+     * Lets every caller that reaches the port do everything.
      *
-     * @param hosts the names that the port is reached by, beside addresses
+     * @param hosts the host names by which the port is reached, besides addresses
      */
     public static Access everybody(Set<String> hosts) {
         return new Access(true, false, null, new TreeMap<>(), null, true, hosts);
     }
 
-    /** Whoever has a certificate of the authority may do all, but for agents and masters. */
+    /** Lets every holder of a certificate of the authority do everything, except agents and masters. */
     public static Access anyCertificate(PeerRules rules) {
         return new Access(false, true, rules, new TreeMap<>(), null, false, Set.of());
     }
 
     /**
-     * As it is settled.
+     * Creates access rules with the configured roles.
      *
-     * @param rules how the certificates of agents and masters are known, which have no role whatever else they name; null without TLS
-     * @param certificates by a name in the certificate, or {@code OU=} and a unit of its subject
-     * @param tokens null where there are none
+     * @param rules the rules that recognize certificates of agents and masters, which have no role whatever else they name; null without
+     *     TLS
+     * @param certificates the roles, by a name in the certificate, or by {@code OU=} and a unit of its subject
+     * @param tokens the token file; null if there is none
      * @param openMetrics whether metrics are for everybody
-     * @param hosts the names that the port is reached by, beside addresses
+     * @param hosts the host names by which the port is reached, besides addresses
      */
     public static Access of(
             @Nullable PeerRules rules,
@@ -117,7 +118,7 @@ public final class Access {
         return null;
     }
 
-    /** Whether nobody needs to prove who he is. */
+    /** True if callers need no authentication. */
     boolean forEverybody() {
         return everybody;
     }
@@ -127,17 +128,17 @@ public final class Access {
         return openMetrics;
     }
 
-    /** What is wrong with the tokens' file; empty while nothing is. */
+    /** The problem with the token file; empty while there is none. */
     public String problem() {
         return tokens == null ? "" : tokens.problem();
     }
 
     /**
-     * Who asks.
+     * Identifies the caller.
      *
-     * @param names of the certificate that was shown
-     * @param authorization that header of the request; null where it has none
-     * @throws AdminException where nobody that is known
+     * @param names the names in the certificate that was shown
+     * @param authorization the request's Authorization header; null if it has none
+     * @throws AdminException if the caller isn't known
      */
     Caller caller(CertificateNames names, @Nullable String authorization) throws AdminException {
         if (everybody) {
@@ -204,9 +205,9 @@ public final class Access {
     }
 
     /**
-     * Nothing where this one may do it.
+     * Checks that the caller has the needed role.
      *
-     * @throws AdminException who is what, and what was needed
+     * @throws AdminException if the role is too low; the message names the caller, the caller's role and the needed role
      */
     static void require(Caller caller, Role needed, String what) throws AdminException {
         if (!caller.role().covers(needed)) {
@@ -216,7 +217,7 @@ public final class Access {
         }
     }
 
-    /** What is wrong with a mapping of certificates; null where nothing is. */
+    /** The problem with a mapping of certificates to roles; null if there is none. */
     public static @Nullable String problem(Map<String, String> certificates) {
         for (Map.Entry<String, String> each : certificates.entrySet()) {
             String name = each.getKey().startsWith(UNIT) ? each.getKey().substring(UNIT.length()) : each.getKey();

@@ -17,12 +17,12 @@ import org.haarbiter.admin.WhyView;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the admin API asks of a master. Thread-safe; no call blocks. Futures fail with an {@link AdminException}; any other
- * failure is a fault.
+ * The calls that the admin API makes to a master. Thread-safe; no call blocks. Futures fail with an {@link AdminException}; any
+ * other failure is a fault.
  *
- * <p>Only the leader knows leases and takes decisions, so views are asked of it: a master that doesn't lead fails with
- * {@link AdminException#notLeader}. Where {@code local} is true it answers with what it knows itself, which is all that
- * there is while no leader can be elected.
+ * <p>Only the leader knows leases and takes decisions, so views come from the leader. A master that doesn't lead fails with
+ * {@link AdminException#notLeader}. If {@code local} is true, the master answers from its own knowledge instead. No other answer is
+ * available while no leader can be elected.
  */
 public interface AdminBackend {
 
@@ -32,10 +32,10 @@ public interface AdminBackend {
     /** One group; fails with {@link AdminException.Kind#NOT_FOUND} where no agent and no entry named it. */
     CompletableFuture<GroupView> group(String name, boolean local);
 
-    /** What the rules say of one group; fails as {@link #group} does. */
+    /** Each rule's verdict on one group; fails as {@link #group} does. */
     CompletableFuture<WhyView> why(String name, boolean local);
 
-    /** What a switch would do now; fails as {@link #group} does, and where the group isn't adopted. */
+    /** The plan of a switch that would start now; fails as {@link #group} does, and if the group isn't adopted. */
     CompletableFuture<PlanView> plan(PlanQuery query);
 
     /** One data centre; fails with {@link AdminException.Kind#NOT_FOUND} where no member is in one of that name. */
@@ -44,7 +44,7 @@ public interface AdminBackend {
     /**
      * The DNS names of the groups.
      *
-     * @param group of this one only; null for all. Fails as {@link #group} does
+     * @param group the only group to show; null for all. Fails as {@link #group} does
      * @param readNow whether every authoritative server is asked first
      */
     CompletableFuture<DnsView> dns(@Nullable String group, boolean readNow, boolean local);
@@ -52,18 +52,18 @@ public interface AdminBackend {
     /** All groups of endpoints. */
     CompletableFuture<EndpointsView> endpoints(boolean local);
 
-    /** One of them; fails with {@link AdminException.Kind#NOT_FOUND} where there is none of that name. */
+    /** One group of endpoints; fails with {@link AdminException.Kind#NOT_FOUND} if there is none of that name. */
     CompletableFuture<EndpointGroupView> endpointGroup(String name, boolean local);
 
     /** The switch log. */
     CompletableFuture<LogView> log(LogQuery query, boolean local);
 
     /**
-     * How available groups were.
+     * The availability report of the groups.
      *
-     * @param group only this one; null for all. Fails as {@link #group} does
-     * @param site only while the primary was there; null for all
-     * @param sinceWallMillis the beginning
+     * @param group the only group to report on; null for all. Fails as {@link #group} does
+     * @param site counts only the time while the primary was in this site; null for all sites
+     * @param sinceWallMillis the beginning of the period
      */
     CompletableFuture<ReportView> report(
             @Nullable String group, @Nullable String site, long sinceWallMillis, boolean local);
@@ -72,10 +72,10 @@ public interface AdminBackend {
     CompletableFuture<MastersView> masters(boolean local);
 
     /**
-     * Carries out a manual act. The request is well-formed: a known action, a reason, who asks, and a group or member where
-     * the action needs them.
+     * Carries out a manual act. The request is well-formed: it has a known action, a reason, a caller, and a group or member if the
+     * action needs them.
      *
-     * @return completes once it is committed, or refused with a sentence
+     * @return a future that completes once the act is committed, or refused with a sentence
      */
     CompletableFuture<CommandResult> command(Act act);
 
@@ -83,26 +83,26 @@ public interface AdminBackend {
     boolean leading();
 
     /**
-     * Which switch.
+     * The switch to plan.
      *
      * @param failover whether the primary is replaced as if it were lost, even if it is well
-     * @param to who is to take over; null for the best
+     * @param to the member that is to take over; null for the best
      */
     record PlanQuery(
             String group, boolean failover, @Nullable String to) {}
 
     /**
-     * Which part of the switch log.
+     * A filter for the switch log.
      *
-     * @param group null for all
+     * @param group the only group to show; null for all
      * @param epoch only the switch of this epoch; 0 for all
-     * @param limit the most switches, and the most other events, 1 to 1000
+     * @param limit the maximum number of switches, and also of other events, 1 to 1000
      * @param sinceWallMillis only switches that began, and other events that happened, at this time or later; 0 for all
-     * @param afterIndex only entries behind this one; 0 for all
-     * @param untilWallMillis only what began at this time or earlier; {@code Long.MAX_VALUE} for all
+     * @param afterIndex only entries after this index; 0 for all
+     * @param untilWallMillis only switches and events that began at this time or earlier; {@code Long.MAX_VALUE} for all
      * @param kind only switches or other events of this kind; null for all
-     * @param by only those by whose rule or person this word is part of the name; null for all
-     * @param member only those that are about this member; null for all
+     * @param by only switches and events by a rule or operator whose name contains this word; null for all
+     * @param member only switches and events about this member; null for all
      */
     record LogQuery(
             @Nullable String group,

@@ -10,15 +10,15 @@ public final class AdminException extends Exception {
     public enum Kind {
         /** The request itself is wrong. */
         BAD_REQUEST("bad-request", 400),
-        /** Who asks isn't known. */
+        /** The caller isn't known. */
         UNAUTHENTICATED("unauthenticated", 401),
-        /** Who asks is known, and may not do that. */
+        /** The caller is known, but may not make this request. */
         FORBIDDEN("forbidden", 403),
         /** No such group, member or master. */
         NOT_FOUND("not-found", 404),
         /** This address asks too often. */
         TOO_MANY_REQUESTS("too-many-requests", 429),
-        /** Another master leads, and it is known where. */
+        /** Another master leads, and its address is known. */
         NOT_LEADER("not-leader", 307),
         /** There is no leader now, or it isn't known. */
         NO_LEADER("no-leader", 503),
@@ -37,12 +37,12 @@ public final class AdminException extends Exception {
             this.status = status;
         }
 
-        /** As the API says it. */
+        /** The kind's name in the API. */
         public String word() {
             return word;
         }
 
-        /** The HTTP status that goes with it. */
+        /** The kind's HTTP status. */
         public int status() {
             return status;
         }
@@ -57,25 +57,25 @@ public final class AdminException extends Exception {
         this.leader = leader;
     }
 
-    /** Of a kind that names no leader. */
+    /** Creates an exception of a kind that names no leader. */
     public AdminException(Kind kind, String sentence) {
         this(kind, sentence, null, null);
     }
 
-    /** With its cause, for the master's own log. */
+    /** Creates an exception with a cause, for the master's own log. */
     public AdminException(Kind kind, String sentence, Throwable cause) {
         this(kind, sentence, null, cause);
     }
 
-    /** Nothing of that name. */
+    /** The exception for an unknown name. */
     public static AdminException notFound(String sentence) {
         return new AdminException(Kind.NOT_FOUND, sentence);
     }
 
     /**
-     * This master doesn't lead.
+     * The exception for a master that doesn't lead.
      *
-     * @param leaderAdmin where the leader's admin API is; null where there is no leader, or its address isn't known
+     * @param leaderAdmin the address of the leader's admin API; null if there is no leader, or its address isn't known
      */
     public static AdminException notLeader(@Nullable Endpoint leaderAdmin) {
         return leaderAdmin == null
@@ -92,7 +92,7 @@ public final class AdminException extends Exception {
         return kind;
     }
 
-    /** Where the leader's admin API is. */
+    /** The address of the leader's admin API. */
     public @Nullable Endpoint leader() {
         return leader;
     }

@@ -51,12 +51,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The admin API over HTTP. {@code GET /} lists its paths. Answers are one JSON object each, in UTF-8; errors are an
- * {@link ErrorView}. A master that doesn't lead answers 307 with the leader's address in {@code Location} and in the body;
- * where there is no leader it answers 503, or, with {@code ?local=true}, what it knows itself.
+ * {@link ErrorView}. A master that doesn't lead answers 307 with the leader's address in {@code Location} and in the body. If there
+ * is no leader, the master answers 503, or, with {@code ?local=true}, from its own knowledge.
  *
- * <p>With TLS it speaks HTTPS, and asks for a certificate without insisting on one, since a token does as well. {@link Access}
- * says who may do what; {@code /health} and {@code /leader} are for everybody. What browsers can be made to send by a foreign page is refused: commands need the header {@code X-HA-Arbiter: 1}, and
- * an {@code Origin} must be this port's own, from which {@link ConsoleFiles} come.
+ * <p>With TLS the server speaks HTTPS. It asks for a certificate without requiring one, since a token does as well. {@link Access}
+ * decides what each caller may do; {@code /health} and {@code /leader} are for everybody. Requests that a foreign page can make a
+ * browser send are refused. Commands need the header {@code X-HA-Arbiter: 1}, and an {@code Origin} must be this port's own, which
+ * serves {@link ConsoleFiles}.
  */
 public final class AdminServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AdminServer.class);
@@ -70,22 +71,22 @@ public final class AdminServer implements AutoCloseable {
     private static final Set<Kind> REFUSED = EnumSet.of(Kind.UNAUTHENTICATED, Kind.FORBIDDEN, Kind.TOO_MANY_REQUESTS);
     private static final int SAID_LIMIT = 100;
 
-    /** Only this host gets it, from pages of the same domain only. */
+    /** The session cookie's name. The cookie is sent only to this host, and only from pages of the same domain. */
     private static final String SESSION = "__Host-ha";
 
     private static final Pattern COOKIE_VALUE = Pattern.compile("[A-Za-z0-9+/=._~-]{0,500}");
 
-    /** An answer with all of the switch log takes some MB while it is written. */
+    /** The limit of concurrent requests for the switch log. An answer with the whole log takes some MB while it is written. */
     private static final int MOST_LOGS = 8;
 
     private static final long LOG_MILLIS = 2_000;
 
-    /** Many an hactl watch, and a Prometheus beside them, behind one address. */
+    /** The burst limit of requests from one address. It allows for many runs of hactl watch, and a Prometheus beside them. */
     private static final int REQUESTS_AT_ONCE = 1_000;
 
     private static final int REQUESTS_PER_SECOND = 200;
 
-    /** Answers that are made at once. */
+    /** The number of requests that are answered at the same time. */
     private static final int THREADS = 64;
 
     private static final String JSON = "application/json; charset=utf-8";
@@ -112,7 +113,7 @@ public final class AdminServer implements AutoCloseable {
             Map.entry("GET /health", "200 while this master's decision thread answers"),
             Map.entry("GET /leader", "200 on the leader, 503 elsewhere")));
 
-    /** By word of each action, what somebody must be to do it. */
+    /** The role that each action requires, by the action's word. */
     public static SortedMap<String, Role> roles() {
         TreeMap<String, Role> roles = new TreeMap<>();
         Acts.all().forEach((word, kind) -> roles.put(word, role(kind)));
@@ -190,7 +191,7 @@ public final class AdminServer implements AutoCloseable {
         }
     }
 
-    /** A page may talk to the master only that it came from: where that one doesn't lead, it asks the leader. */
+    /** Answers a request, or relays it to the leader if this master doesn't lead. A page may talk only to the master that served it. */
     private Reply answerOrAsk(Request request) throws AdminException, IOException, InterruptedException {
         try {
             return answer(request);
@@ -215,7 +216,7 @@ public final class AdminServer implements AutoCloseable {
         return request.from().getAddress().getHostAddress();
     }
 
-    /** What was refused, for metrics. */
+    /** The port's limits with their refusals, for metrics. */
     public PortLimits limits() {
         return port.limits();
     }
@@ -379,7 +380,7 @@ public final class AdminServer implements AutoCloseable {
         return json(200, parts.size() == 3 ? await(backend.group(group, local)) : await(backend.why(group, local)));
     }
 
-    /** With TLS the browser finds that the certificate isn't the page's. */
+    /** Checks the Host header on a plain port. With TLS the browser itself finds that the certificate isn't the page's. */
     private void checkHost(Request request) throws AdminException {
         if (tls == null) {
             access.mayBeFor(request.headers().get("Host"));
@@ -406,7 +407,10 @@ public final class AdminServer implements AutoCloseable {
         return caller;
     }
 
-    /** A page has no other place for a token where no script finds it. */
+    /**
+     * The Authorization header, or else the session cookie's token. A cookie is the only place where a page can hide a token from
+     * scripts.
+     */
     private static @Nullable String authorization(Request request) {
         String given = request.headers().get(HttpHeaderNames.AUTHORIZATION);
         if (given != null) {
@@ -422,7 +426,7 @@ public final class AdminServer implements AutoCloseable {
                         .orElse(null);
     }
 
-    /** Takes a token and gives it back as a cookie, or takes that away for an empty one: nothing is kept here. */
+    /** Returns the given token as a cookie, or removes the cookie if the token is empty. The server keeps no session. */
     private Reply session(Request request) throws AdminException, IOException {
         if (!"1".equals(request.headers().get(COMMAND_HEADER))) {
             throw new AdminException(Kind.BAD_REQUEST, "a session needs the header " + COMMAND_HEADER + ": 1");
@@ -496,7 +500,10 @@ public final class AdminServer implements AutoCloseable {
         }
     }
 
-    /** What is proved comes first; what the client says of itself is no more than that, and may help to find a person. */
+    /**
+     * The caller's name for the log. The authenticated name comes first. The name that the client claims is unproved, but may help to
+     * find a person.
+     */
     private static String by(Access.Caller caller, String said) {
         if (caller.name() == null) {
             return said;
@@ -640,7 +647,7 @@ public final class AdminServer implements AutoCloseable {
         }
     }
 
-    /** Stops listening, and cuts off what is being answered. */
+    /** Stops listening, and cuts off the answers in progress. */
     @Override
     public void close() {
         port.close();

@@ -61,7 +61,7 @@ final class Availability {
         this.to = to;
     }
 
-    /** Without evidence, which is most of an entry; null where the whole of it isn't needed. */
+    /** The event without its evidence, which is most of an entry; null if the report doesn't need the event at all. */
     static @Nullable AuditEvent needed(AuditEvent event) {
         if (!KINDS.contains(event.kind())) {
             return null;
@@ -80,13 +80,13 @@ final class Availability {
     }
 
     /**
-     * The report.
+     * Computes the report.
      *
-     * @param events oldest first, none that is {@link #needed} is missing since {@code from}
-     * @param group only this one; null for all
-     * @param site only the time with the primary there; null for all
-     * @param from wall clock in ms
-     * @param to wall clock in ms
+     * @param events the events, oldest first; none that is {@link #needed} is missing since {@code from}
+     * @param group the only group to report on; null for all
+     * @param site counts only the time while the primary was in this site; null for all sites
+     * @param from the period's start, wall clock in ms
+     * @param to the period's end, wall clock in ms
      */
     static ReportView of(
             List<AuditEvent> events,

@@ -19,8 +19,8 @@ import org.haarbiter.http.HttpPort.Reply;
 import org.haarbiter.http.HttpPort.Request;
 
 /**
- * The console's files, packed once at the start. Each path below {@code /console/} that is none of them is a place in the page itself. They tell
- * nothing of the fleet, so anybody may have them. For any thread.
+ * The console's files, packed once at the start. A path below {@code /console/} that names no file is a place in the page itself.
+ * The files reveal nothing about the fleet, so anybody may fetch them. Thread-safe.
  */
 final class ConsoleFiles {
     private static final String ROOT = "/console/";
@@ -42,14 +42,14 @@ final class ConsoleFiles {
             "reports.js",
             "sites.js");
 
-    /** By the end of the name. */
+    /** The content types, by file name extension. */
     private static final Map<String, String> TYPES = Map.of(
             "html", "text/html; charset=utf-8",
             "css", "text/css; charset=utf-8",
             "svg", "image/svg+xml",
             "js", "text/javascript; charset=utf-8");
 
-    /** Scripts, styles and pictures of this master and nothing else; texts are never taken for markup. */
+    /** The content security policy. It allows only this master's scripts, styles and pictures; texts are never taken for markup. */
     private static final String POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
             + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
             + " require-trusted-types-for 'script'; trusted-types lit-html";
@@ -58,7 +58,7 @@ final class ConsoleFiles {
 
     private final Map<String, File> files = new TreeMap<>();
 
-    /** Reads them. */
+    /** Reads the files. */
     ConsoleFiles() {
         NAMES.forEach(name -> add(name, "/console/" + name));
         add(LIBRARY, "/META-INF/resources/webjars/lit-html/" + version() + "/" + LIBRARY);
@@ -114,7 +114,7 @@ final class ConsoleFiles {
         }
     }
 
-    /** Whether a path is the console's; the port's own, too, where a browser asks for it. */
+    /** True if the path belongs to the console. The root path does too, if a browser asks for it. */
     static boolean serves(String path, Request request) {
         String accepts = request.headers().get(HttpHeaderNames.ACCEPT);
         return path.startsWith(ROOT)

@@ -15,7 +15,7 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointShares;
 import org.jspecify.annotations.Nullable;
 
-/** What a person is told of a group of endpoints. Must be used on the arbiter's thread. */
+/** Describes a group of endpoints for operators. Must be used on the arbiter's thread. */
 final class EndpointReading {
     private final Arbiter arbiter;
     private final EndpointGroup group;
@@ -91,7 +91,7 @@ final class EndpointReading {
                 endpoints);
     }
 
-    /** What isn't as it should be. */
+    /** The group's problems, as sentences. */
     List<String> problems() {
         List<String> problems = new ArrayList<>();
         for (Map.Entry<String, CheckedEndpoint> each : group.endpoints().entrySet()) {
@@ -126,7 +126,7 @@ final class EndpointReading {
                 : "";
     }
 
-    /** Where so few masters say anything that nothing can be judged, or they don't agree. */
+    /** The problems with the checking masters: too few of them report for a judgement, or they disagree. */
     private List<String> checkersProblems() {
         List<String> problems = new ArrayList<>();
         TreeMap<String, Integer> silent = new TreeMap<>();

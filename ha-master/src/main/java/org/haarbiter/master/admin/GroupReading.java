@@ -53,13 +53,19 @@ import org.jspecify.annotations.Nullable;
 /** One group, read off once for one answer. */
 final class GroupReading {
 
-    /** A switch that has got nowhere for so long is an outage, however it is called. */
+    /** A switch that has made no progress for this long counts as an outage. */
     private static final long STUCK_MILLIS = 10_000;
 
-    /** A candidate opens once it has applied what it received. Orchestrator calls a replica lagging from here on, too. */
+    /**
+     * The lag from which a replica is reported, since a candidate opens only once it has applied what it received. Orchestrator uses the
+     * same threshold.
+     */
     private static final long LAGGING_MILLIS = 10_000;
 
-    /** By its usual settings a Redis primary counts a replica that is gone for half as long. */
+    /**
+     * The wait before replicas without an agent are reported. With its usual settings a Redis primary still counts a lost replica for
+     * half this time.
+     */
     private static final long STRANGE_MILLIS = 20_000;
 
     private final Arbiter arbiter;
@@ -73,10 +79,10 @@ final class GroupReading {
     private final NamesView names;
     private final List<MemberView> members = new ArrayList<>();
 
-    /** Somebody can't write, or writes where nobody should. */
+    /** The grave problems: a client can't write, or writes where nobody should. */
     private final List<String> grave = new ArrayList<>();
 
-    /** The next failure would do more harm than it should. */
+    /** The serious problems: the next failure would do more harm than it should. */
     private final List<String> serious = new ArrayList<>();
 
     private final GroupState state;
@@ -122,7 +128,7 @@ final class GroupReading {
         }
     }
 
-    /** As the command that ends the pause names it. */
+    /** The scope of the pause, as the command that ends the pause names it. */
     private String whatIsPaused() {
         return group == null ? "--fleet" : view.pauseScope();
     }
@@ -222,7 +228,7 @@ final class GroupReading {
         return new WhyView(name, state.word(), summarySentence(), protections(), figures(), problems(), null, rules);
     }
 
-    /** How far each member has applied the stream, and what it counts: of groups whose members are fed by one. */
+    /** Each member's progress in applying the stream, and its counters. Only for groups whose members are fed by a stream. */
     private List<String> figures() {
         List<String> sentences = new ArrayList<>();
         heard.forEach((member, last) -> {
@@ -314,7 +320,7 @@ final class GroupReading {
         return pause() != null ? GroupState.PAUSED : GroupState.OK;
     }
 
-    /** The primary is open, and yet nobody's write is acknowledged. */
+    /** True if the primary is open, but no write is acknowledged. */
     private boolean commitsWait() {
         if (group == null || group.acknowledgers() == 0 || !fresh(group.primary())) {
             return false;
@@ -387,7 +393,7 @@ final class GroupReading {
         }
     }
 
-    /** How many replicas of a primary that doesn't wait for them have no agent, for a while already. */
+    /** The number of replicas that have had no agent for a while. Only for a primary that doesn't wait for its replicas. */
     private int strangers(Group adopted, Heard open) {
         long sinceNanos = Math.max(open.attachedNanos(), view.remembered().phaseSinceNanos());
         if (!adopted.positionKind().refusesWithoutReplicas() || millis(view.nowNanos() - sinceNanos) < STRANGE_MILLIS) {
@@ -460,7 +466,7 @@ final class GroupReading {
                 .orElse("");
     }
 
-    /** What a server promises by itself that acknowledges without waiting. */
+    /** Describes the guarantees of a server that acknowledges writes without waiting for replicas. */
     private static String asynchronous(Group adopted) {
         String primary = adopted.primary();
         return (adopted.acknowledgers() > 0
@@ -567,7 +573,7 @@ final class GroupReading {
         return far.toString();
     }
 
-    /** Who of the followers is too far behind now. */
+    /** Describes the followers whose lag is too large now. */
     private String behind() {
         StringBuilder far = new StringBuilder();
         for (Member follower : reachableFollowers()) {
@@ -581,8 +587,8 @@ final class GroupReading {
     }
 
     /**
-     * The layers that the group has where the primary's agent ends or stands still and its server runs on: no lease protects
-     * then, since it is the agent that would keep it.
+     * Describes the group's protection if the primary's agent ends or stalls while its server runs on. No lease protects then, since the
+     * agent is what enforces the lease.
      */
     private String agentLost(Group adopted) {
         String primary = adopted.primary();
@@ -614,7 +620,7 @@ final class GroupReading {
                         + manager + " (docs/getting-started.md has the units)" + others;
     }
 
-    /** Who may become the primary and has less of a guard than that one; empty for nobody. */
+    /** Names the electable followers whose guard is weaker than the given guard; empty if there are none. */
     private String lessGuarded(Group adopted, @Nullable Guard guard) {
         List<String> less = new ArrayList<>();
         for (Member follower : adopted.followers()) {
@@ -684,7 +690,7 @@ final class GroupReading {
                 && last.sighting().openEpoch() == group.epoch();
     }
 
-    /** The primary's agent is gone and its server is well, as far as its replicas can tell. */
+    /** True if the primary's agent is gone but its server is well, as far as its replicas can tell. */
     private boolean stillHeardByReplica() {
         if (group == null || (fresh(group.primary()) && !is(ServerState.UNKNOWN, group.primary()))) {
             return false;
@@ -698,7 +704,7 @@ final class GroupReading {
         });
     }
 
-    /** Of a cluster other nodes may be heard than the one that spoke for it. */
+    /** Describes a member's silence. In a cluster, other nodes may still be heard while the node that spoke for it is silent. */
     private String unheardFor(String member, String duration) {
         List<String> nodes = arbiter.nodesOf(name, member, view.nowNanos());
         return nodes.isEmpty()
@@ -727,7 +733,7 @@ final class GroupReading {
         return group == null ? NamesView.none() : names(group, facts);
     }
 
-    /** How it stands with a group's names. */
+    /** The state of a group's DNS names. */
     static NamesView names(Group group, MasterFacts facts) {
         NamesView known = facts.names().get(group.name());
         boolean published = group.publishedEpoch() >= group.epoch();
@@ -827,7 +833,7 @@ final class GroupReading {
                 problems);
     }
 
-    /** An agent is there, so nobody need look for it. */
+    /** Describes a server that its agent hasn't reached. The agent runs, so nobody needs to look for it. */
     private static String unreached(Sighting speechless) {
         return "its agent hasn't reached the server since it started: " + speechless.detail();
     }
@@ -923,7 +929,7 @@ final class GroupReading {
         };
     }
 
-    /** Members of older releases than this one, with theirs. */
+    /** The members that run an older release than the given member, each with its release. */
     private String olderReleases(Sighting of) {
         return view.heard().values().stream()
                 .map(Heard::sighting)
@@ -1041,7 +1047,10 @@ final class GroupReading {
         return last.beyond(primary);
     }
 
-    /** What a replica holds beyond the primary and nobody wrote there: it was written on the replica, or came by another channel. */
+    /**
+     * The transactions that a replica holds beyond the primary and that no primary wrote. They were written on the replica, or came by
+     * another channel.
+     */
     private @Nullable Position ownTransactions(Heard last) {
         Position beyond = beyondPrimary(last);
         return group == null || beyond == null || !group.lineage().known()

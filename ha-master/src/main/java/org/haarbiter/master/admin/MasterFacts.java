@@ -8,19 +8,19 @@ import org.haarbiter.admin.MasterView;
 import org.haarbiter.admin.NamesView;
 
 /**
- * What a view needs beside the arbiter.
+ * The facts that a view needs besides the arbiter.
  *
  * @param cluster the arbiter's identity
  * @param name this master's name
  * @param leader the leader's name; empty while there is none
  * @param term the Raft term
  * @param appliedIndex how far this master has applied the log
- * @param masters every voting member, as this one sees it
- * @param zone the DNS zone that is kept; empty where none is
- * @param zoneKeptBy by what, and where, for people; empty where there is no zone
- * @param sitesByRegion by region of the zone's clients, its sites, the nearest first; empty where there are no regions
- * @param names how it stands with each group's names; a group that isn't in it has none, or this master doesn't lead
- * @param groupProblems sentences by group that no sighting holds: agents that were refused, and why
+ * @param masters every voting member, as this master sees it
+ * @param zone the DNS zone that is kept; empty if none is
+ * @param zoneKeptBy the provider that keeps the zone and its location, for operators; empty if there is no zone
+ * @param sitesByRegion the sites for each region of the zone's clients, the nearest first; empty if there are no regions
+ * @param names the state of each group's DNS names; a group is missing if it has no names, or this master doesn't lead
+ * @param groupProblems problems that no sighting holds, as sentences by group: agents that were refused, and why
  * @param fleetProblems sentences about this master: a switch log that can't be written, and the like
  */
 public record MasterFacts(

@@ -13,7 +13,7 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
-/** A plan for people: with the DNS, and with what the group's former switches took. */
+/** Describes a plan for operators, with the DNS and the durations of the group's former switches. */
 final class PlanReading {
     private static final int FORMER = 1_000;
 
@@ -96,7 +96,7 @@ final class PlanReading {
                 + " (the group is " + group.policy().words(group.positionKind()) + ")";
     }
 
-    /** For how long nobody took writes, the shortest first. */
+    /** The durations for which the group took no writes in its former switches, the shortest first. */
     private static List<Long> former(Arbiter arbiter, MasterFacts facts, String group, boolean planned)
             throws AdminException {
         List<Long> millis = new ArrayList<>();

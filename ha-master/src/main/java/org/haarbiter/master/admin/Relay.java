@@ -19,23 +19,23 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the leader for whoever can't go there: a page under a strict policy may talk to its own master only. The leader believes another master's
- * certificate, and nobody else's, when it says who has asked there. For any thread.
+ * Relays requests to the leader for callers that can't go there. A page under a strict policy may talk only to its own master. The
+ * leader trusts the relayed caller's identity only if the request comes with another master's certificate. Thread-safe.
  */
 final class Relay {
-    /** A request with this header gets the leader's answer where others are sent to the leader. */
+    /** The header that asks for relaying: the request gets the leader's answer instead of a redirect to the leader. */
     static final String WANTED = "X-HA-Relay";
 
-    /** Who has asked the other master, and in which role. */
+    /** The header that names the relaying master's caller, and the caller's role. */
     private static final String FOR = "X-HA-For";
 
     private static final int CONNECT_MILLIS = 1_000;
     private static final int LIMIT_MILLIS = 4_000;
 
-    /** Longer than the leader may take for a command. */
+    /** The timeout of a relayed command, longer than the leader may take for a command. */
     private static final int COMMAND_MILLIS = 12_000;
 
-    /** Who asks this master itself must still be answered while the leader isn't heard. */
+    /** The limit of concurrent relayed requests. Requests for this master itself must still be answered while the leader is silent. */
     private static final int MOST_AT_ONCE = 16;
 
     private static final int MOST_BYTES = 64 << 20;
@@ -47,7 +47,7 @@ final class Relay {
         this.tls = tls;
     }
 
-    /** Who asks by another master; null where this isn't one that asks for somebody. */
+    /** The caller for whom another master relays this request; null if the request isn't relayed. */
     Access.@Nullable Caller caller(CertificateNames names, Request request) throws AdminException {
         String asked = request.headers().get(FOR);
         if (asked == null || tls == null) {
@@ -62,7 +62,7 @@ final class Relay {
         return new Access.Caller(words.length < 2 ? null : words[1], role);
     }
 
-    /** Whose request counts against the limit of requests a second: the other master's caller, not that master. */
+    /** The client whose rate limit this request counts against. For a relayed request that is the other master's caller, not the master. */
     String payer(String host, Request request) {
         String asked = request.headers().get(FOR);
         SSLSession session = request.session();

@@ -31,15 +31,15 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** What an act asks of the decision thread. */
+/** Translates acts into commands for the decision thread. */
 public final class Requests {
     private Requests() {}
 
     /**
-     * The command.
+     * The command for an act.
      *
      * @throws AdminException for a word that isn't known
-     * @throws IllegalArgumentException where the decision thread has no part in it: {@link Act.OfMaster} and {@link Act.RepairDns}
+     * @throws IllegalArgumentException if the decision thread has no part in the act: {@link Act.OfMaster} and {@link Act.RepairDns}
      */
     public static Command command(Act act) throws AdminException {
         String by = act.by();
@@ -260,7 +260,7 @@ public final class Requests {
         return Section.NAME.matcher(name).matches() ? null : "'" + name + "' (must be a name)";
     }
 
-    /** The one form in which it is compared with others. */
+    /** The canonical form of an address, in which addresses are compared. */
     private static String address(String endpoint, String given) throws AdminException {
         byte[] bytes = given.indexOf('%') >= 0 ? null : NetUtil.createByteArrayFromIpAddressString(given);
         if (bytes == null) {

@@ -2,13 +2,13 @@ package org.haarbiter.master.admin;
 
 import java.util.Locale;
 
-/** What somebody may do at the admin port. Each may do what those before it may. */
+/** A caller's rights at the admin port. Each role includes the rights of the roles before it. */
 public enum Role {
     /** Reads everything that the API shows, metrics included. */
     VIEWER("a viewer"),
-    /** Acts on groups and endpoints that there are: switches, rebuilds, pauses, holds, acknowledges, repairs the DNS. */
+    /** Acts on existing groups and endpoints: switches, rebuilds, pauses, holds, acknowledges, repairs the DNS. */
     OPERATOR("an operator"),
-    /** Changes what there is and by which rules: masters, policies, classes, records, endpoints, expected and forgotten groups. */
+    /** Changes the inventory and its rules: masters, policies, classes, records, endpoints, expected and forgotten groups. */
     ADMIN("an admin");
 
     private final String phrase;
@@ -17,12 +17,12 @@ public enum Role {
         this.phrase = phrase;
     }
 
-    /** As settings and token files say it. */
+    /** The role's name in settings and token files. */
     public String word() {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** Within a sentence. */
+    /** The role's name for use within a sentence. */
     String phrase() {
         return phrase;
     }

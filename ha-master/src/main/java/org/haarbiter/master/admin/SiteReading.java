@@ -65,7 +65,7 @@ public final class SiteReading {
                 group.name(), group.policy().priority(), group.primary(), state, move.to(), move.problem());
     }
 
-    /** Those in which members are. */
+    /** The summaries of the sites that have members. */
     static List<SiteSummary> summaries(ClusterState state) {
         TreeMap<String, Integer> members = new TreeMap<>();
         TreeMap<String, Integer> primaries = new TreeMap<>();
@@ -87,7 +87,7 @@ public final class SiteReading {
         return summaries;
     }
 
-    /** What people have said of data centres, as sentences for those who wonder about it. */
+    /** The operators' pauses and evacuations of data centres, as explanatory sentences. */
     static List<String> sentences(Arbiter arbiter) {
         List<String> sentences = new ArrayList<>();
         arbiter.state().sites().forEach((name, site) -> {

@@ -21,14 +21,18 @@ final class SwitchLog {
     private static final String MICROS = "_micros";
     private static final String SAW = "saw_";
 
-    /** Of an answer's events, in characters: it is written as a whole, and a master's heap is small. */
+    /** The maximum size of an answer's events, in characters. An answer is written as a whole, and a master's heap is small. */
     private static final int LONGEST = 1_000_000;
 
     private record Key(String group, long epoch) {}
 
     private SwitchLog() {}
 
-    /** @param past what is known of the log, oldest first; it may be more than the state has */
+    /**
+     * The part of the switch log that the query selects.
+     *
+     * @param past the known part of the log, oldest first; it may be more than the state has
+     */
     static LogView of(List<AuditEvent> past, ClusterState state, MasterFacts facts, AdminBackend.LogQuery query)
             throws AdminException {
         String wanted = query.group();

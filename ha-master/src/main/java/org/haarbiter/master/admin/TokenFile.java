@@ -19,9 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tokens of people and programs: lines of {@code NAME ROLE SHA256}, the last being the token's hash in hexadecimal, so that
- * whoever reads the file has no token. A token must be random, not a password: its hash is neither salted nor slow. A changed file
- * counts within a second; one with a mistake doesn't, and {@link #problem} says so. For any thread; may block as reading a
+ * The tokens of people and programs, as lines of {@code NAME ROLE SHA256}. The last field is the token's hash in hexadecimal, so
+ * reading the file reveals no token. A token must be random, not a password: its hash is neither salted nor slow. A changed file
+ * takes effect within a second; a file with a mistake doesn't, and {@link #problem} says so. Thread-safe; may block as reading a
  * file does.
  */
 public final class TokenFile {
@@ -39,9 +39,9 @@ public final class TokenFile {
     private long lookedNanos;
 
     /**
-     * Reads it.
+     * Reads the file.
      *
-     * @throws SettingsException naming each line that is wrong, or where somebody but its owner may read the file
+     * @throws SettingsException naming each line that is wrong, or if somebody other than its owner may read the file
      */
     public TokenFile(Path file, Ticker ticker) {
         this.file = file;
@@ -51,7 +51,7 @@ public final class TokenFile {
         this.lookedNanos = ticker.nanos();
     }
 
-    /** Whose token this is; null where nobody's. Takes the same time for each token that isn't in the file. */
+    /** The token's owner; null if the token isn't known. Takes the same time for each token that isn't in the file. */
     synchronized Access.@Nullable Caller owner(String token) {
         look();
         byte[] hash = sha256(token);

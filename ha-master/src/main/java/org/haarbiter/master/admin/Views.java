@@ -93,7 +93,7 @@ public final class Views {
     }
 
     /**
-     * What the rules say of one group.
+     * Each rule's verdict on one group.
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
@@ -104,9 +104,9 @@ public final class Views {
     }
 
     /**
-     * What a switch of one group would do.
+     * The plan of a switch of one group.
      *
-     * @param names what the DNS is to say of a group; null where no names are kept
+     * @param names gives the DNS names that are wanted for a group, or null if no names are kept
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
     public static PlanView plan(
@@ -124,7 +124,7 @@ public final class Views {
     /**
      * The switch log. Needs no arbiter: the state is immutable, so any thread may call.
      *
-     * @param past what is known of it, oldest first; the state's own entries or more
+     * @param past the known part of the log, oldest first; the state's own entries or more
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
     public static LogView log(List<AuditEvent> past, ClusterState state, MasterFacts facts, AdminBackend.LogQuery query)
@@ -155,15 +155,15 @@ public final class Views {
                 .orElse(null);
     }
 
-    /** What {@link #report} needs of an entry; null for nothing. */
+    /** The part of an entry that {@link #report} needs; null if it needs none. */
     public static @Nullable AuditEvent reported(AuditEvent event) {
         return Availability.needed(event);
     }
 
     /**
-     * How available groups were. Any thread may call.
+     * The availability report of the groups. Any thread may call.
      *
-     * @param past oldest first, as {@link #reported} leaves them or whole; none is missing since {@code fromWallMillis}
+     * @param past the events, oldest first, whole or as {@link #reported} leaves them; none is missing since {@code fromWallMillis}
      * @param group null for all
      * @param site null for all
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}

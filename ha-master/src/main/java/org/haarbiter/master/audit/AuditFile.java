@@ -23,16 +23,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Appends the switch log to a file, a JSON object a line, each entry once: a restarted master goes on after the last index
- * in the file, or, where logrotate has just taken that away, after the last in FILE.1. The log's own copy is in the state; this is for people and for collectors of logs. A thread of its own does
- * the writing, so that a slow disk delays no decision; what couldn't be written is tried again with the next event.
+ * Appends the switch log to a file, one JSON object a line, each entry once. A restarted master goes on after the last index in the
+ * file, or in FILE.1 if logrotate has just moved the file. The log's own copy is in the state; the file is for operators and log
+ * collectors. A separate thread writes, so that a slow disk delays no decision. A failed write is retried with the next event.
  */
 public final class AuditFile implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuditFile.class);
     private static final int TAIL_BYTES = 1 << 20;
     private static final long RETRY_MILLIS = 5_000;
 
-    /** It says who did what, and where everything is. */
+    /** The file's permissions keep other users out: the file says who did what, and where everything is. */
     private static final FileAttribute<Set<PosixFilePermission>> NOT_FOR_OTHERS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r-----"));
 
@@ -62,7 +62,7 @@ public final class AuditFile implements AutoCloseable {
         thread.start();
     }
 
-    /** The newest events, oldest first, as the state has them. Returns at once. */
+    /** Hands the newest events to the writer, oldest first, as the state has them. Does not block. */
     public void offer(List<AuditEvent> events) {
         synchronized (lock) {
             newest = events;
@@ -70,7 +70,7 @@ public final class AuditFile implements AutoCloseable {
         }
     }
 
-    /** A sentence where the file can't be written; empty while all is well. */
+    /** The reason why the file can't be written, as a sentence; empty while all is well. */
     public String problem() {
         return problem;
     }

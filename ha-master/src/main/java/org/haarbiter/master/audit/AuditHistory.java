@@ -25,8 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the state no longer holds of the switch log, from this master's file and from those that logrotate has moved away
- * ({@code FILE.1}, {@code FILE.2.gz} ...). Reads the disk; one question at a time, so that many don't fill the memory.
+ * Reads the part of the switch log that the state no longer holds. The sources are this master's file and the files that logrotate
+ * has moved away ({@code FILE.1}, {@code FILE.2.gz} ...). Reads the disk for one query at a time, so that many queries don't fill
+ * the memory.
  */
 public final class AuditHistory {
     private static final Logger LOG = LoggerFactory.getLogger(AuditHistory.class);
@@ -34,7 +35,11 @@ public final class AuditHistory {
     private final Path file;
     private final StateCodec codec;
 
-    /** @param file the one that {@link AuditFile} writes */
+    /**
+     * Creates a reader of the switch log's files.
+     *
+     * @param file the file that {@link AuditFile} writes
+     */
     public AuditHistory(Path file, StateCodec codec) {
         this.file = file;
         this.codec = codec;
@@ -43,8 +48,8 @@ public final class AuditHistory {
     /**
      * A part of the switch log.
      *
-     * @param events oldest first
-     * @param fromWallMillis nothing that happened since then is missing
+     * @param events the events, oldest first
+     * @param fromWallMillis the time since which no event is missing
      */
     public record Past(List<AuditEvent> events, long fromWallMillis) {
         /** Copies the list. */
@@ -54,11 +59,11 @@ public final class AuditHistory {
     }
 
     /**
-     * The entries that are wanted, since that time.
+     * The wanted entries since the given time.
      *
-     * @param kept what is kept of an entry; null for nothing
-     * @param most how many older ones than the state has are kept, the newest
-     * @throws IOException where a file can't be read
+     * @param kept gives the part of an entry to keep, or null to drop the entry
+     * @param most the maximum number of entries to keep that are older than the state's; the newest are kept
+     * @throws IOException if a file can't be read
      */
     public synchronized Past since(
             long wallMillis, ClusterState state, Function<AuditEvent, @Nullable AuditEvent> kept, int most)
@@ -126,7 +131,7 @@ public final class AuditHistory {
         return new BufferedReader(new InputStreamReader(packed ? new GZIPInputStream(in) : in, StandardCharsets.UTF_8));
     }
 
-    /** The oldest first. */
+    /** The log's files, the oldest first. */
     private List<Path> files() throws IOException {
         Path name = file.toAbsolutePath();
         Pattern rotated = Pattern.compile(Pattern.quote(name.getFileName() + ".") + "([0-9]{1,6})(\\.gz)?");

@@ -6,7 +6,7 @@ import org.haarbiter.wire.EndpointFindingMessage;
 import org.haarbiter.wire.EndpointGroupMessage;
 import org.haarbiter.wire.EndpointsAnswer;
 
-/** What a master tells the leader of the endpoints, as it crosses the wire. */
+/** The wire format of a master's report on endpoints to the leader. */
 public final class EndpointReportCodec {
     private EndpointReportCodec() {}
 
@@ -26,7 +26,7 @@ public final class EndpointReportCodec {
         return answer.build();
     }
 
-    /** What the answer says. */
+    /** The report that the answer contains. */
     public static EndpointReport report(EndpointsAnswer answer) {
         TreeMap<String, EndpointReport.OfGroup> groups = new TreeMap<>();
         for (EndpointGroupMessage group : answer.getGroupsList()) {

@@ -42,7 +42,7 @@ public final class StateCodec {
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
     private interface Kind {}
 
-    /** Masters of before don't know of these: they are told of some only. */
+    /** Omits these fields of a group while they are empty, since older masters don't know them. */
     interface OfGroup {
         @JsonInclude(value = JsonInclude.Include.CUSTOM, valueFilter = NoOrders.class)
         Orders orders();
@@ -54,25 +54,25 @@ public final class StateCodec {
         Past past();
     }
 
-    /** Likewise of drills. */
+    /** Omits a policy's drills if there are none, since older masters don't know the field. */
     interface WithDrills {
         @JsonInclude(value = JsonInclude.Include.CUSTOM, valueFilter = NoDrills.class)
         Drills drills();
     }
 
-    /** Likewise. */
+    /** Omits the former groups if there are none, since older masters don't know the field. */
     interface WithFormerGroups {
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         SortedMap<String, FormerGroup> formerGroups();
     }
 
-    /** Likewise: an expected group is forgotten as before. */
+    /** Omits an epoch of 0, since older masters don't know the field. The entry that forgets an expected group keeps its old form. */
     interface WithEpoch {
         @JsonInclude(JsonInclude.Include.NON_DEFAULT)
         long epoch();
     }
 
-    /** Likewise: members are rebuilt as before. */
+    /** Omits a null stranger, since older masters don't know the field. The entry that rebuilds a member keeps its old form. */
     interface WithStranger {
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable
@@ -208,7 +208,7 @@ public final class StateCodec {
 
     private final ObjectMapper json;
 
-    /** Ready to use. */
+    /** Creates a codec that is ready to use. */
     public StateCodec() {
         json = JsonMapper.builder()
                 .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
@@ -333,7 +333,7 @@ public final class StateCodec {
         return json.treeToValue(root, ClusterState.class);
     }
 
-    /** The policies of groups on which nobody is to drill don't say so. */
+    /** Fills in the drills of policies that allow none: such policies are written without the field. */
     private static void withoutDrills(JsonNode root) {
         for (JsonNode policy : root.findParents("onNoAcknowledger")) {
             if (policy instanceof ObjectNode written && !written.has(DRILLS)) {
@@ -342,7 +342,7 @@ public final class StateCodec {
         }
     }
 
-    /** A pause that was written before one could end by itself. */
+    /** Marks a pause as endless if it was written before pauses could end by themselves. */
     private static void endless(JsonNode pause) {
         if (pause instanceof ObjectNode written && !written.has(UNTIL_MILLIS)) {
             written.put(UNTIL_MILLIS, 0);
@@ -355,9 +355,9 @@ public final class StateCodec {
     }
 
     /**
-     * A line of the switch log.
+     * Parses a line of the switch log.
      *
-     * @throws IOException where it isn't one
+     * @throws IOException if the text isn't such a line
      */
     public AuditEvent line(String line) throws IOException {
         return json.readValue(line, AuditEvent.class);

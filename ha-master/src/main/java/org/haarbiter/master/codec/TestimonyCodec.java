@@ -8,7 +8,7 @@ import org.haarbiter.wire.HearingAnswer;
 import org.haarbiter.wire.HearingRequest;
 import org.haarbiter.wire.MemberNameMessage;
 
-/** What masters ask each other about the members that one doesn't hear, as it crosses the wire. */
+/** The wire format of the masters' questions and answers about members that one master doesn't hear. */
 public final class TestimonyCodec {
     private TestimonyCodec() {}
 
@@ -19,12 +19,12 @@ public final class TestimonyCodec {
                 .build();
     }
 
-    /** About whom it was asked. */
+    /** The members that the request asks about. */
     public static SortedSet<MemberName> asked(HearingRequest request) {
         return names(request.getUnheardList());
     }
 
-    /** The answer to it. */
+    /** The answer to a leader's question. */
     public static HearingAnswer answer(Testimony testimony) {
         return HearingAnswer.newBuilder()
                 .addAllHeard(
@@ -34,7 +34,7 @@ public final class TestimonyCodec {
                 .build();
     }
 
-    /** What was said about those who were asked about; of others nothing is believed. */
+    /** The answer's testimony about the members that were asked about. Statements about other members are ignored. */
     public static Testimony testimony(SortedSet<MemberName> asked, HearingAnswer answer) {
         SortedSet<MemberName> heard = names(answer.getHeardList());
         heard.retainAll(asked);

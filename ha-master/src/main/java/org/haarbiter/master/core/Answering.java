@@ -16,12 +16,12 @@ import org.haarbiter.words.Role;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which heartbeats may be answered, and when. Every lease relies on this class: a leader that was replaced, and doesn't know it
- * yet, must renew none.
+ * Decides which heartbeats may be answered, and when. Every lease relies on this class: a leader that was replaced, and doesn't know
+ * it yet, must renew no lease.
  *
- * <p>A heartbeat is answered only after a quorum has confirmed, later than it arrived, that this master leads. Two things prove
- * that: a round in which the quorum is asked, and the commit of an entry that was proposed after the heartbeat had arrived. One
- * proof serves many heartbeats, so its cost doesn't grow with the number of agents.
+ * <p>A heartbeat is answered only after a quorum has confirmed, later than the heartbeat arrived, that this master leads. Two things
+ * prove that: a round in which the quorum is asked, and the commit of an entry proposed after the heartbeat arrived. One proof
+ * serves many heartbeats, so its cost doesn't grow with the number of agents.
  *
  * <p>The master's loop and the simulator drive this class, each with a queue, a clock and a log of its own. After each event they
  * send {@link #takeAnswers}, and ask {@link #confirm} whether a round is to begin. Confined to the arbiter's thread.
@@ -36,15 +36,15 @@ public final class Answering<P> {
     /** A heartbeat that waits for its answer. */
     private record Awaiting<P>(
             String group, String member, String agent, long session, long sequence, long arrivedNanos, P path) {
-        /** The agent among those of all groups. */
+        /** The key that identifies the agent among the agents of all groups. */
         String key() {
             return group + "/" + agent;
         }
     }
 
-    /** What an agent was last answered. */
+    /** The last answer that an agent got. */
     private record Told(long session, Goal goal) {
-        /** The agent would do something else, or look for something else, if it were answered now. */
+        /** True if the agent would do something else, or look for something else, if it were answered now. */
         boolean differs(Awaiting<?> awaiting, Goal now) {
             return session != awaiting.session()
                     || goal.epoch() != now.epoch()
@@ -91,19 +91,19 @@ public final class Answering<P> {
     /** Heartbeats that no round has been begun for, by {@link Awaiting#key}. */
     private final TreeMap<String, Awaiting<P>> unanswered = new TreeMap<>();
 
-    /** Of these, the ones that {@link #confirm} hasn't looked at yet. */
+    /** The unanswered heartbeats that {@link #confirm} hasn't looked at yet. */
     private final TreeMap<String, Awaiting<P>> unseen = new TreeMap<>();
 
-    /** By group, in the order in which they were proposed and will be committed. */
+    /** The open proposals by group, in the order in which they were proposed and will be committed. */
     private final TreeMap<String, ArrayDeque<Proposal>> proposals = new TreeMap<>();
 
-    /** By {@link Awaiting#key}. */
+    /** The last answer to each agent, by {@link Awaiting#key}. */
     private final TreeMap<String, Told> told = new TreeMap<>();
 
     /**
-     * By group and agent, heartbeats that a round confirmed while a decision on the group was being committed. An answer at once would
-     * carry the old goal. The agent would then take the commit's answer, which is to an older heartbeat, for an old one, and learn the
-     * new goal with its next heartbeat only.
+     * Heartbeats that a round confirmed while a decision on their group was being committed, by group and agent. An immediate answer
+     * would carry the old goal. The commit answers an older heartbeat, so the agent would then take that answer for outdated. It would
+     * learn the new goal only with its next heartbeat.
      */
     private final TreeMap<String, TreeMap<String, Awaiting<P>>> confirmed = new TreeMap<>();
 
@@ -113,10 +113,10 @@ public final class Answering<P> {
     private long begunNanos = Long.MIN_VALUE / 2;
 
     /**
-     * Answers nobody before it leads.
+     * Creates an instance that answers no heartbeat until this master leads.
      *
      * @param switchGapNanos the least time between the beginnings of two rounds while an agent of a group in a switch waits for news
-     * @param steadyGapNanos the same while none does: a lease is long, and fewer rounds spare every master's processor
+     * @param steadyGapNanos the least such time while no agent waits: a lease is long, and fewer rounds spare every master's processor
      */
     public Answering(Arbiter arbiter, long switchGapNanos, long steadyGapNanos) {
         this.arbiter = arbiter;
@@ -125,9 +125,9 @@ public final class Answering<P> {
     }
 
     /**
-     * A heartbeat came in. The group is to be decided on next.
+     * Records a heartbeat. Its group is to be decided on next.
      *
-     * @return a sentence why it isn't believed; null where it is
+     * @return the reason why the heartbeat is rejected, as a sentence; null if it is accepted
      */
     public @Nullable String heard(Heartbeat heartbeat, long arrivedNanos, P path) {
         String refusal = arbiter.heard(heartbeat, arrivedNanos);
@@ -166,7 +166,7 @@ public final class Answering<P> {
         return proposal;
     }
 
-    /** A proposal has failed, or nobody knows what became of it: it proves nothing. */
+    /** Records that a proposal has failed, or that its outcome is unknown. Such a proposal proves nothing. */
     public void failed(Proposal proposal) {
         arbiter.proposalEnded(proposal.group);
         ArrayDeque<Proposal> open = proposals.get(proposal.group);
@@ -177,8 +177,8 @@ public final class Answering<P> {
     }
 
     /**
-     * An entry about this group was committed, and {@link Arbiter#applied} has the state after it. A leader commits nothing but what it
-     * has proposed itself, in that order.
+     * Records that an entry about this group was committed; {@link Arbiter#applied} has the state after the entry. A leader commits only
+     * its own proposals, in the order of proposal.
      */
     public void committed(String group) {
         if (!arbiter.leading()) {
@@ -194,15 +194,15 @@ public final class Answering<P> {
         answerConfirmed(group);
     }
 
-    /** A moment has passed. A lease must not wait for a commit that doesn't come. */
+    /** Answers the confirmed heartbeats after a moment has passed. A lease must not wait for a commit that doesn't come. */
     public void tick() {
         List.copyOf(confirmed.keySet()).forEach(this::answerConfirmed);
     }
 
     /**
-     * Whether a quorum is to be asked now if this master still leads.
+     * Decides whether a quorum is to be asked now if this master still leads.
      *
-     * @return the round that begins right after this call, and must be told to {@link #ended}; null where none is to begin
+     * @return the round that begins right after this call, and must be passed to {@link #ended}; null if no round is to begin
      */
     public @Nullable Round confirm(long nowNanos) {
         for (Awaiting<P> awaiting : unseen.values()) {
@@ -223,8 +223,8 @@ public final class Answering<P> {
     }
 
     /**
-     * Whether an agent of a group in a switch waits for its answer. While a decision is being committed none does: the commit answers,
-     * too. Each round that is spared leaves processor time to those that open the group again.
+     * True if an agent of a group in a switch waits for its answer. No agent counts as waiting while a decision is being committed,
+     * since the commit answers too. Each round that is spared leaves processor time for opening the group again.
      */
     private boolean hasNews(Awaiting<P> awaiting) {
         Group known = arbiter.state().group(awaiting.group());
@@ -280,7 +280,7 @@ public final class Answering<P> {
         answers.add(new Reply<>(awaiting.path(), new Answer(awaiting.session(), awaiting.sequence(), goal)));
     }
 
-    /** What may be sent now. Each answer is handed out once. */
+    /** The answers that may be sent now. Each answer is handed out once. */
     public List<Reply<P>> takeAnswers() {
         if (answers.isEmpty()) {
             return List.of();
@@ -290,7 +290,7 @@ public final class Answering<P> {
         return taken;
     }
 
-    /** This master leads from here on: whoever has spoken waits for an answer. */
+    /** Records that this master leads from now on. Every agent that has sent a heartbeat waits for an answer. */
     public void leaderStarted(long term, long nowNanos) {
         forget();
         arbiter.leaderStarted(term, nowNanos);

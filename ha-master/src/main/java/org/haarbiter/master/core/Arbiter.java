@@ -41,12 +41,12 @@ import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One master's mind: the state the log gives it, what it heard, and what it therefore does. Every master keeps hearing, so
- * that a new leader knows at once what was last said; only a leader decides. Confined to one thread; time comes in as
- * monotonic nanoseconds of this master.
+ * One master's decision logic: the state from the log, the heartbeats heard, and the decisions that follow. Every master keeps
+ * receiving heartbeats, so that a new leader knows the latest reports at once; only the leader decides. Confined to one thread; time
+ * comes in as monotonic nanoseconds of this master.
  */
 public final class Arbiter {
-    /** What agents said of members that no log names is forgotten once they have been silent for so long. */
+    /** Reports about members that the log doesn't name are forgotten once their agents have been silent for this long. */
     private static final long GONE_NANOS = Limits.nanos(600_000);
 
     private final Limits limits;
@@ -57,7 +57,7 @@ public final class Arbiter {
     private final TreeMap<String, RuntimeException> faults = new TreeMap<>();
     private ClusterState state = ClusterState.empty();
 
-    /** Knows nothing yet. */
+    /** Creates an arbiter that knows nothing yet. */
     public Arbiter(Limits limits, Masters masters, long nowNanos) {
         this.limits = limits;
         this.listening = new Listening(limits, masters, memories, nowNanos);
@@ -71,7 +71,7 @@ public final class Arbiter {
 
     // The log, and who leads.
 
-    /** What the log says now. */
+    /** The state that the log has now. */
     public ClusterState state() {
         return state;
     }
@@ -81,12 +81,12 @@ public final class Arbiter {
         return listening.leading();
     }
 
-    /** The term in which it leads or last led. */
+    /** The term in which this master leads or last led. */
     public long term() {
         return listening.leadership().term();
     }
 
-    /** It leads from here on. Every lease is taken to have been renewed at this very moment. */
+    /** Tells the arbiter that this master leads from now on. Every lease is taken to have been renewed at this very moment. */
     public void leaderStarted(long newTerm, long nowNanos) {
         listening.leaderStarted(newTerm, nowNanos);
         fleet.leaderStarted();
@@ -99,7 +99,7 @@ public final class Arbiter {
         });
     }
 
-    /** It leads no more. */
+    /** Tells the arbiter that this master no longer leads. */
     public void leaderStopped() {
         listening.leaderStopped();
         // A switch that it proposed may never begin; where one does, the log says so.
@@ -110,7 +110,7 @@ public final class Arbiter {
         }
     }
 
-    /** The log went on: this is the state now. */
+    /** Takes the new state after the log has advanced. */
     public void applied(ClusterState newState, long nowNanos) {
         ClusterState before = state;
         state = newState;
@@ -141,9 +141,9 @@ public final class Arbiter {
     // What agents and others say.
 
     /**
-     * A heartbeat came in.
+     * Records a heartbeat.
      *
-     * @return a sentence why it isn't believed; null where it is
+     * @return the reason why the heartbeat is rejected, as a sentence; null if it is accepted
      */
     public @Nullable String heard(Heartbeat heartbeat, long arrivedNanos) {
         Sighting sighting = heartbeat.sighting();
@@ -158,10 +158,10 @@ public final class Arbiter {
     }
 
     /**
-     * Every authoritative DNS server was read back with the names of this epoch.
+     * Records that every authoritative DNS server was read back with the names of this epoch.
      *
-     * @param group of databases, or of endpoints
-     * @param epoch of a group of endpoints, the log index since which they are wanted
+     * @param group a group of databases or of endpoints
+     * @param epoch the epoch; for a group of endpoints, the log index since which the names are wanted
      * @param gone names that must not exist, and don't
      */
     public void namesServed(String group, long epoch, SortedSet<String> gone, long nowNanos) {
@@ -171,10 +171,10 @@ public final class Arbiter {
     }
 
     /**
-     * The hook before a switch has ended.
+     * Records that the hook before a switch has ended.
      *
-     * @param begunIndex of the log entry with which the switch, or its preparation, began; of an earlier one this says nothing
-     * @param veto why a planned switch isn't to go on; empty where it is
+     * @param begunIndex the index of the log entry that began the switch or its preparation; a call for an earlier switch is ignored
+     * @param veto the reason why a planned switch must not go on; empty if it may
      */
     public void hookEnded(String group, long begunIndex, String veto) {
         GroupMemory memory = memories.get(group);
@@ -186,9 +186,9 @@ public final class Arbiter {
     }
 
     /**
-     * A master, this one or another, has said what it finds of endpoints.
+     * Records a report on endpoints from this master or another.
      *
-     * @param askedNanos when it was asked, on this master's clock
+     * @param askedNanos when that master was asked, on this master's clock
      */
     public void reportedEndpoints(String master, EndpointReport report, long askedNanos) {
         if (leading() && askedNanos >= listening.leadership().leaderSinceNanos()) {
@@ -196,20 +196,20 @@ public final class Arbiter {
         }
     }
 
-    /** By master, what it says of an endpoint now; null for one that hasn't said anything lately. Empty on followers. */
+    /** The current findings on an endpoint, by master; null for a master that hasn't reported lately. Empty on followers. */
     public SortedMap<String, EndpointReport.@Nullable Finding> findingsOf(
             EndpointGroup group, String endpoint, long nowNanos) {
         return leading() ? fleet.findingsOf(group, endpoint, nowNanos) : Collections.emptySortedMap();
     }
 
-    /** Whom this master hears, and what the others say to that. */
+    /** The record of which members this master hears, and of what the other masters say about that. */
     public Listening listening() {
         return listening;
     }
 
     // Decisions.
 
-    /** Looks at every group; what it says is to be proposed in {@link #term}. Empty while it doesn't lead. */
+    /** Judges every group. The returned entries are to be proposed in {@link #term}. Empty while this master doesn't lead. */
     public List<Entry> decide(long nowNanos, long wallMillis) {
         listening.noticeOwnPause(nowNanos);
         long silenceNanos = Limits.nanos(limits.silenceMillis());
@@ -231,7 +231,10 @@ public final class Arbiter {
         return entries;
     }
 
-    /** A group that was never adopted would otherwise be listed until this master ends, though nobody runs it any more. */
+    /**
+     * Forgets silent groups that were never adopted. They would otherwise be listed until this master ends, though nobody runs them any
+     * more.
+     */
     private void forgetGone(long nowNanos) {
         if (nowNanos - listening.sinceNanos() >= GONE_NANOS) {
             memories.entrySet()
@@ -276,8 +279,8 @@ public final class Arbiter {
     }
 
     /**
-     * Looks at one group. Its members say what they like, and whatever a rule can't bear of it must not keep the other groups from being looked
-     * at: that group is looked at again once its agents have spoken anew.
+     * Judges one group in isolation. Members may report anything, and a report that makes a rule fail must not keep other groups from
+     * being judged. The failed group is judged again once its agents have reported anew.
      */
     private <T> @Nullable T alone(String group, Supplier<@Nullable T> look) {
         try {
@@ -292,7 +295,7 @@ public final class Arbiter {
         }
     }
 
-    /** What went wrong with groups since the last call, by their names. */
+    /** The faults since the last call, by group name. */
     public SortedMap<String, RuntimeException> takeFaults() {
         TreeMap<String, RuntimeException> taken = new TreeMap<>(faults);
         faults.clear();
@@ -314,7 +317,7 @@ public final class Arbiter {
         return entry;
     }
 
-    /** A proposal of this group's, or of the fleet's where empty, ended, in whatever way: it may be decided on again. */
+    /** Records that a proposal has ended, in whatever way, so that its group may be decided on again. An empty name means the fleet. */
     public void proposalEnded(String group) {
         if (group.isEmpty()) {
             fleet.proposalEnded();
@@ -329,7 +332,7 @@ public final class Arbiter {
         }
     }
 
-    /** Looks which members of all groups clients may be sent to; null where nothing changes, or this master doesn't lead. */
+    /** Decides for all groups which members clients may be sent to; null if nothing changes, or this master doesn't lead. */
     public @Nullable Entry serving(long nowNanos, long wallMillis) {
         if (!leading() || fleet.servingPending()) {
             return null;
@@ -350,7 +353,10 @@ public final class Arbiter {
         return leading() ? fleet.endPause(state, wallMillis) : null;
     }
 
-    /** Judges the endpoints by what the masters say, or notes which names of removed and forgotten groups have left the DNS; null where nothing changes, the fleet is paused, or this master doesn't lead. */
+    /**
+     * Judges the endpoints by the masters' reports, or notes which names of removed and forgotten groups have left the DNS. The result
+     * is null if nothing changes, the fleet is paused, or this master doesn't lead.
+     */
     public @Nullable Entry judgeEndpoints(long nowNanos, long wallMillis) {
         return leading() ? fleet.judge(state, nowNanos, wallMillis) : null;
     }
@@ -361,7 +367,7 @@ public final class Arbiter {
         return memory == null ? Long.MAX_VALUE : memory.dueNanos();
     }
 
-    /** How many groups wait for a turn. Where one may have become free all are to be looked at, the most important first. */
+    /** The number of groups that wait for a turn. If a turn may have become free, all groups are to be judged, the most important first. */
     public int waitingForATurn() {
         return leading() ? turns.waiting() : 0;
     }
@@ -395,21 +401,21 @@ public final class Arbiter {
     }
 
     /**
-     * What a person's switch of a group would do now; null where it isn't adopted.
+     * The plan of a manual switch of a group, if it started now; null if the group isn't adopted.
      *
      * @param failover whether the primary is to be replaced as if it were lost, even if it is well
-     * @param to who is to take over; null for the best
+     * @param to the member that is to take over; null for the best
      */
     public @Nullable Plan plan(String group, boolean failover, @Nullable String to, long nowNanos, long wallMillis) {
         return state.group(group) == null ? null : Plan.of(state, view(group, nowNanos, wallMillis), failover, to);
     }
 
-    /** What each rule says of a group now, in order. */
+    /** Each rule's current verdict on a group, in order. */
     public List<Explanation> why(String group, long nowNanos, long wallMillis) {
         return Explanation.all(view(group, nowNanos, wallMillis));
     }
 
-    /** How it stands with many groups at once, as sentences; empty where it is quiet. */
+    /** Sentences about events that affect many groups at once; empty if the fleet is quiet. */
     public List<String> fleetSentences() {
         List<String> sentences = new ArrayList<>();
         String doubted = listening.sentence();
@@ -435,13 +441,13 @@ public final class Arbiter {
         return Collections.unmodifiableSortedSet(names);
     }
 
-    /** What was last heard of a group's members. */
+    /** The latest report of each member of a group. */
     public SortedMap<String, Heard> heardOf(String group) {
         GroupMemory memory = memories.get(group);
         return memory == null ? Collections.emptySortedMap() : memory.heard();
     }
 
-    /** Of a member that is a cluster, what the agents of its nodes said lately, a node each; empty of one that is a server. */
+    /** The recent reports of the agents of a cluster member's nodes, one for each node; empty if the member is a single server. */
     public List<String> nodesOf(String group, String member, long nowNanos) {
         GroupMemory memory = memories.get(group);
         return memory == null ? List.of() : memory.nodesOf(member, nowNanos);
@@ -449,7 +455,7 @@ public final class Arbiter {
 
     // What agents are told.
 
-    /** The whole wish for a member that was heard; null where nothing was heard of it, or it can't be said yet. */
+    /** The whole goal of a member; null if nothing was heard of the member, or its goal can't be determined yet. */
     public @Nullable Goal goal(String group, String member) {
         GroupMemory memory = memories.get(group);
         Heard heard = memory == null ? null : memory.heardOf(member);

@@ -19,22 +19,22 @@ import org.haarbiter.master.core.state.Serving;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the leader decides for no single group of databases: whom clients are sent to, endpoints, names that are gone, and the ends of pauses.
- * Of each kind one entry is committed at a time. Confined to the arbiter's thread.
+ * The leader's decisions that concern no single group of databases: where clients are sent, endpoints, removed names, and the ends
+ * of pauses. One entry of each kind is committed at a time. Confined to the arbiter's thread.
  */
 final class FleetWatch {
-    /** What a master said of endpoints counts for so many silences; it is asked more often than once in one. */
+    /** A master's report on endpoints counts for this many silences. Each master is asked more than once in a silence. */
     private static final int ENDPOINT_VOTE_SILENCES = 2;
 
     private final EndpointVotes votes;
 
-    /** A change of whom clients are sent to is being committed. */
+    /** True while a change of the members that serve clients is being committed. */
     private boolean servingPending;
 
     /** The end of the fleet's pause, or of a site's, is being committed. */
     private boolean resumePending;
 
-    /** A change of what is known of endpoints is being committed. */
+    /** True while a change of the endpoints' state is being committed. */
     private boolean judgementPending;
 
     /** A master has spoken of endpoints since they were last judged. */
@@ -57,7 +57,7 @@ final class FleetWatch {
         proposalEnded();
     }
 
-    /** An entry for no single group was committed or refused: such a one may be decided on again. */
+    /** Records that an entry for no single group was committed or refused, so that another such entry may be decided on. */
     void proposalEnded() {
         servingPending = false;
         judgementPending = false;
@@ -93,7 +93,7 @@ final class FleetWatch {
         return ends;
     }
 
-    /** Every DNS server was read back; true where that was about endpoints, or about a group that is forgotten. */
+    /** Records that every DNS server was read back. Returns true if the names were those of endpoints or of a forgotten group. */
     boolean namesServed(ClusterState state, String group, long epoch, SortedSet<String> gone) {
         if (state.endpoints().containsKey(group) || state.formerEndpoints().containsKey(group)) {
             if (gone.contains(group)) {

@@ -28,17 +28,20 @@ import org.haarbiter.words.RecentLongest;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** What one master knows of one group beside the log: what its agents said, and when what happened. Confined to the arbiter's thread. */
+/**
+ * One master's knowledge of one group besides the log: its agents' reports, and the times of events. Confined to the arbiter's
+ * thread.
+ */
 final class GroupMemory {
     private final long silenceNanos;
     private final Voices voices = new Voices();
     private final Speechless speechless = new Speechless();
     private final TreeMap<String, Heard> heard = new TreeMap<>();
 
-    /** Of the members that are clusters of several servers. */
+    /** The sightings of the members that are clusters of several servers. */
     private final TreeMap<String, ClusterSightings> clusters = new TreeMap<>();
 
-    /** How long nothing came of each member that then went on, in ns. */
+    /** The lengths of each member's gaps between heartbeats, in ns. */
     private final TreeMap<String, RecentLongest> gaps = new TreeMap<>();
 
     private final TreeMap<String, Long> granted = new TreeMap<>();
@@ -46,7 +49,7 @@ final class GroupMemory {
     private final SwitchTimes times = new SwitchTimes();
     private final Returns returns = new Returns();
 
-    /** What was decided and is being committed. */
+    /** The entry that was decided on and is being committed. */
     private @Nullable Entry pending;
 
     private long dueNanos = Long.MAX_VALUE;
@@ -58,8 +61,8 @@ final class GroupMemory {
     private long givenUpNanos = Long.MIN_VALUE;
 
     /**
-     * When the newest heartbeat arrived whose answer let the primary's commits wait for fewer acknowledgements than wanted, or
-     * the log began to say so.
+     * The arrival time of the newest heartbeat whose answer let the primary's commits wait for fewer acknowledgements than wanted. Or
+     * else the time at which the log began to say so.
      */
     private long fewerAskedNanos = Long.MIN_VALUE;
 
@@ -83,10 +86,10 @@ final class GroupMemory {
     // What agents say.
 
     /**
-     * A heartbeat came in.
+     * Records a heartbeat.
      *
-     * @param group as the log has it; null while it isn't adopted
-     * @return a sentence why it isn't believed; null where it is
+     * @param group the group as the log has it; null while it isn't adopted
+     * @return the reason why the heartbeat is rejected, as a sentence; null if it is accepted
      */
     @Nullable
     String heard(Heartbeat heartbeat, @Nullable Group group, long arrivedNanos, long listeningSinceNanos) {
@@ -122,7 +125,7 @@ final class GroupMemory {
         return null;
     }
 
-    /** What is said of the whole member by that; null where it tells nothing of it. */
+    /** The sighting of the whole member that follows from one agent's sighting; null if that tells nothing about the member. */
     private @Nullable Sighting ofMember(Sighting sighting, long arrivedNanos) {
         return sighting.node() == null
                 ? sighting
@@ -139,7 +142,7 @@ final class GroupMemory {
         }
     }
 
-    /** What the members said can't be borne by a rule: it counts only once they have said it again. */
+    /** Forgets the members' reports, after they made a rule fail. A report counts again only once its member has repeated it. */
     void forgetHeard() {
         heard.clear();
         clusters.clear();
@@ -150,17 +153,17 @@ final class GroupMemory {
         speechless.forgetBefore(beforeNanos);
     }
 
-    /** An agent has spoken, whether it reached its server or not. */
+    /** True if an agent has reported, whether or not it reached its server. */
     boolean spokenOf() {
         return !heard.isEmpty() || !speechless.isEmpty();
     }
 
-    /** Nothing was heard since then, and nothing is being committed. */
+    /** True if nothing was heard since the given time, and nothing is being committed. */
     boolean goneSince(long nanos) {
         return pending == null && heard.values().stream().allMatch(last -> last.arrivedNanos() <= nanos);
     }
 
-    /** What was last heard of each member. */
+    /** The latest report of each member. */
     SortedMap<String, Heard> heard() {
         return Collections.unmodifiableSortedMap(heard);
     }
@@ -174,13 +177,13 @@ final class GroupMemory {
         return history;
     }
 
-    /** What else the agents have said. */
+    /** The agents' other statements, besides each member's latest report. */
     Said said(long nowNanos) {
         return new Said(
                 speechless.since(nowNanos - silenceNanos), clustersAtWork(nowNanos), history, lateNanos(nowNanos));
     }
 
-    /** Of a member that is a cluster, what the agents of its nodes said lately, a node each; empty of one that is a server. */
+    /** The recent reports of the agents of a cluster member's nodes, one for each node; empty if the member is a single server. */
     List<String> nodesOf(String member, long nowNanos) {
         ClusterSightings cluster = clusters.get(member);
         return cluster == null ? List.of() : cluster.heardNodes(nowNanos - silenceNanos);
@@ -210,10 +213,10 @@ final class GroupMemory {
     // What the log says.
 
     /**
-     * The log went on.
+     * Takes the group's new state after the log has advanced.
      *
-     * @param was the group before; null where it wasn't adopted
-     * @return whether it is in another phase, or under another epoch
+     * @param was the group before; null if it wasn't adopted
+     * @return whether the group is in another phase, or under another epoch
      */
     boolean applied(@Nullable Group was, Group group, long nowNanos) {
         if (was != null) {
@@ -291,7 +294,7 @@ final class GroupMemory {
         return pending;
     }
 
-    /** What is being committed takes the member off the group, or leaves it behind. */
+    /** True if the entry that is being committed removes the member from the group, or leaves it behind. */
     boolean takesOff(String member) {
         return (pending instanceof MemberEntries.MemberAway away
                         && away.member().equals(member))
@@ -332,7 +335,7 @@ final class GroupMemory {
         dueNanos = nanos;
     }
 
-    /** Every DNS server was read back with the names of this epoch, and without those that are gone. */
+    /** Records that every DNS server was read back with the names of this epoch, and without the removed names. */
     void namesServed(long ofEpoch, SortedSet<String> gone, long nowNanos) {
         namesGone = Collections.unmodifiableSortedSet(new TreeSet<>(gone));
         if (namesEpoch < ofEpoch) {
@@ -345,7 +348,7 @@ final class GroupMemory {
         hookVeto = veto;
     }
 
-    /** Which members clients may be sent to, and where; what has changed too often lately stays as it is. */
+    /** The members that clients may be sent to, and their addresses. Anything that has changed too often lately stays as it is. */
     Serving serving(View view) {
         long now = view.nowNanos();
         boolean rested = now - servingReturnedNanos >= WhoIsWell.REST_SILENCES * silenceNanos;
@@ -356,7 +359,7 @@ final class GroupMemory {
         return givenUpNanos;
     }
 
-    /** All of it that a rule may look at. */
+    /** The part of this memory that rules may look at. */
     Remembered remembered(@Nullable Group group, long nowNanos) {
         Heard candidate = group != null && phase instanceof Phase.Promoting ? heard.get(group.primary()) : null;
         long openNanos = group == null || candidate == null

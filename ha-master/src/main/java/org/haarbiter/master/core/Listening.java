@@ -17,12 +17,13 @@ import org.haarbiter.master.core.state.Masters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whom this master hears, whether a silence may be its own, and what the other masters say to that. Confined to the arbiter's thread.
+ * Tracks which members this master hears, whether a silence may be its own, and what the other masters say about that. Confined to
+ * the arbiter's thread.
  */
 public final class Listening {
     /**
-     * A leader hears for so many silences before it finds that another one hears more; twice as long after each time that it has
-     * handed over, since a member that speaks to one master at a time could move the lead for ever.
+     * A leader listens for this many silences before it concludes that another master hears more. The wait doubles after each handover,
+     * since a member that speaks to one master at a time could move the lead for ever.
      */
     private static final int HAND_OVER_SILENCES = 4;
 
@@ -38,7 +39,11 @@ public final class Listening {
     private long handedOverNanos = Long.MIN_VALUE / 2;
     private int handOvers;
 
-    /** @param memories of all groups, by name; the arbiter changes them */
+    /**
+     * Starts listening at the given time.
+     *
+     * @param memories the memories of all groups, by name; the arbiter changes them
+     */
     Listening(Limits limits, Masters masters, SortedMap<String, GroupMemory> memories, long nowNanos) {
         this.silenceNanos = Limits.nanos(limits.silenceMillis());
         this.doubt = new Doubt(limits, masters);
@@ -69,12 +74,12 @@ public final class Listening {
         return leadership;
     }
 
-    /** Since when it has listened without a pause of its own. */
+    /** The time since which this master has listened without a pause of its own. */
     long sinceNanos() {
         return leadership.listeningSinceNanos();
     }
 
-    /** A master that didn't run for a while has heard nothing in it: that silence is its own. */
+    /** Detects a pause of this master. A master that didn't run for a while heard nothing meanwhile, so that silence is its own. */
     void noticeOwnPause(long nowNanos) {
         if (nowNanos - lastLookNanos > silenceNanos / 2) {
             leadership = new Leadership(leadership.term(), leadership.leaderSinceNanos(), nowNanos);
@@ -95,7 +100,7 @@ public final class Listening {
         return memory == null ? null : memory.heardOf(member);
     }
 
-    /** Looks whom it hears. */
+    /** Determines which members this master hears. */
     void listen(long nowNanos) {
         TreeSet<MemberName> unheard = new TreeSet<>();
         int hearing = 0;
@@ -113,7 +118,10 @@ public final class Listening {
         doubt.look(unheard, hearing, primaries, state.groups().size(), nowNanos);
     }
 
-    /** Before one group is judged: where its primary has fallen silent, others may have in the same moment. */
+    /**
+     * Listens anew before one group is judged, if its primary has fallen silent: other primaries may have fallen silent at the same
+     * moment.
+     */
     void listenFor(@Nullable Group group, long nowNanos) {
         if (leading
                 && group != null
@@ -129,12 +137,15 @@ public final class Listening {
         return doubt.about(new MemberName(group.name(), group.primary()), nowNanos);
     }
 
-    /** So many primaries are silent at once that this leader suspects itself: why; null where it doesn't. */
+    /** The reason why this leader suspects itself, when many primaries are silent at once; null if it has no such doubt. */
     public @Nullable String sentence() {
         return leading ? doubt.sentence() : null;
     }
 
-    /** How many members of adopted groups, but for those under maintenance, this leader didn't hear when it last looked at all groups. */
+    /**
+     * The number of members of adopted groups that this leader didn't hear when it last judged all groups. Members under maintenance
+     * don't count.
+     */
     public int unheard() {
         return leading
                 ? (int) doubt.unheard().stream().filter(name -> !workedOn(name)).count()
@@ -146,12 +157,12 @@ public final class Listening {
         return group != null && group.downtimes().containsKey(name.member());
     }
 
-    /** Of whom a leader should ask each other master now, by {@link #testify}; empty where there is no need. */
+    /** The members that the leader should ask each other master about now, by {@link #testify}; empty if there is no need. */
     public SortedSet<MemberName> toAsk(long nowNanos) {
         return leading ? doubt.toAsk(nowNanos) : Collections.emptySortedSet();
     }
 
-    /** What this master can say of members that the leader doesn't hear. */
+    /** This master's testimony about members that the leader doesn't hear. */
     public Testimony testify(SortedSet<MemberName> asked, long nowNanos) {
         TreeSet<MemberName> heard = new TreeSet<>();
         int hearing = 0;

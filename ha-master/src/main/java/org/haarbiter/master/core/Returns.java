@@ -8,23 +8,23 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Standing;
 
 /**
- * How often each member has come back to its group. One that comes and goes without end is no help, and each time is an entry in the log of every
- * master: whoever has the key of one agent could fill their disks. So it may do that some 30 times at once, and then each 20 s. Confined to the
- * arbiter's thread.
+ * Limits how often each member may come back to its group. A member that comes and goes endlessly is no help, and each return is an
+ * entry in every master's log. The holder of one agent's key could thus fill the masters' disks. So a member may return some 30
+ * times at once, and then every 20 s. Confined to the arbiter's thread.
  */
 final class Returns {
     private static final long EACH_NANOS = 20_000_000_000L;
 
-    /** More than a host that is being repaired needs, or a test that kills a primary every few seconds. */
+    /** The burst allowance. It is more than a host under repair needs, or a test that kills a primary every few seconds. */
     private static final long AT_ONCE_NANOS = 30 * EACH_NANOS;
 
-    /** Mostly long ago. */
+    /** The time from which each member may come back again; mostly long ago. */
     private final TreeMap<String, Long> againNanos = new TreeMap<>();
 
-    /** The same for changes of the addresses of a cluster's nodes. */
+    /** The time from which the addresses of each cluster's nodes may change again. */
     private final TreeMap<String, Long> movesNanos = new TreeMap<>();
 
-    /** The log went on. */
+    /** Counts returns and address changes after the log has advanced. */
     void compared(Group was, Group group, long nowNanos) {
         againNanos.keySet().retainAll(group.members().keySet());
         movesNanos.keySet().retainAll(group.members().keySet());
@@ -51,7 +51,7 @@ final class Returns {
         return movesNanos.getOrDefault(member, nowNanos) - nowNanos <= 0;
     }
 
-    /** Who takes a copy first comes back with that. */
+    /** True if this change counts as a return. For a member that takes a copy first, the start of the copy is its return. */
     private static boolean returns(Member before, Member now) {
         boolean copied = before.donor() != null;
         return (before.standing() == Standing.AWAY && now.standing() != Standing.AWAY && !copied)
@@ -59,7 +59,7 @@ final class Returns {
                 || (!copied && now.donor() != null);
     }
 
-    /** From when on each member may come back; of who never has, nothing. Follows the log. */
+    /** The time from which each member may come back; a member that never came back is missing. Follows the log. */
     SortedMap<String, Long> againNanos() {
         return Collections.unmodifiableSortedMap(againNanos);
     }

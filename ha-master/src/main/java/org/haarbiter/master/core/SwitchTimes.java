@@ -5,8 +5,8 @@ import java.util.TreeMap;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * How long the steps of a group's present switch took, for the log. A new leader doesn't know when a step that another one took began, and leaves it
- * out. Confined to the arbiter's thread.
+ * The durations of the steps of a group's present switch, for the log. A new leader doesn't know when a step of an earlier leader
+ * began, and leaves that step out. Confined to the arbiter's thread.
  */
 final class SwitchTimes {
     private final TreeMap<String, String> times = new TreeMap<>();
@@ -15,10 +15,10 @@ final class SwitchTimes {
     private long startedNanos;
     private long chosenNanos;
 
-    /** Since when nobody takes writes for the sake of a planned switch; 0 where that isn't so, or isn't known. */
+    /** The time since which writes are stopped for a planned switch; 0 if they aren't, or the time isn't known. */
     private long frozenSinceNanos;
 
-    /** Another master led meanwhile. */
+    /** Forgets the times, since another master led meanwhile. */
     void forget() {
         times.clear();
         frozenSinceNanos = 0;
@@ -29,7 +29,7 @@ final class SwitchTimes {
         decidedNanos = nowNanos;
     }
 
-    /** When this master was first told what set the switch off, or last heard of a primary that fell silent. */
+    /** Records when this master first learned of the switch's trigger, or last heard of a primary that fell silent. */
     void noticed(long nanos) {
         noticedNanos = nanos;
     }
@@ -63,17 +63,17 @@ final class SwitchTimes {
         }
     }
 
-    /** How long after the newest choice of a candidate that is, in microseconds; 0 where this master wasn't there. */
+    /** The time since the newest choice of a candidate, in microseconds; 0 if this master didn't see that choice. */
     long sinceChoiceMicros(long nowNanos) {
         return chosenNanos == 0 ? 0 : (nowNanos - chosenNanos) / 1_000;
     }
 
-    /** As far as it has come. */
+    /** The durations of the steps so far. */
     SortedMap<String, String> soFar() {
         return new TreeMap<>(times);
     }
 
-    /** The same with what the candidate took until it was open, or until now. */
+    /** The durations of the steps so far, plus the time that the candidate took until it was open, or until now. */
     SortedMap<String, String> until(long openNanos) {
         SortedMap<String, String> all = soFar();
         if (chosenNanos != 0) {

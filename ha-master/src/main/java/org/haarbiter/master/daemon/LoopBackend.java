@@ -49,13 +49,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Answers the admin API from the loop and the log. */
 final class LoopBackend implements AdminBackend, AutoCloseable {
-    /** With evidence an entry takes a kilobyte or more, and a master's heap is small. */
+    /** The most entries that are read with their evidence. Such an entry takes a kilobyte or more, and a master's heap is small. */
     private static final int MOST_WHOLE_ENTRIES = 5_000;
 
-    /** A switch that is older proves little: a year. */
+    /** The age up to which a switch counts as proof: a year. An older switch proves little. */
     private static final long PROOF_MILLIS = 366L * 86_400_000;
 
-    /** Without: what a report needs. */
+    /** The most entries that are read without their evidence, cut down to what a report needs. */
     private static final int MOST_ENTRIES = 20_000;
 
     private final MasterNode node;
@@ -121,7 +121,10 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         reasons -> answer(() -> reasons.view().withProved(proved(name, reasons.known()))), files);
     }
 
-    /** The files are read only where a switch may stand in them and none is in the state. */
+    /**
+     * Finds a past switch that proves that the group can switch; null if there is none. Reads the files only if they may hold such a
+     * switch and the state holds none.
+     */
     private WhyView.@Nullable Proof proved(String name, Known known) throws IOException {
         Group group = known.state().group(name);
         if (group == null || group.atFirstEpoch()) {
@@ -225,7 +228,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         files);
     }
 
-    /** What an answer needs that is made off the loop's thread, since it reads files. */
+    /** The inputs of an answer that reads files, and is therefore made off the loop's thread. */
     private record Known(ClusterState state, MasterFacts facts, long wallMillis) {}
 
     private static boolean isOf(AuditEvent event, @Nullable String group) {
@@ -358,7 +361,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return answer;
     }
 
-    /** What the decision thread has no part in. */
+    /** Carries out a command that the decision thread doesn't judge: a DNS repair, or a change of masters. */
     private CompletableFuture<CommandResult> byThisMaster(Act act) {
         if (act instanceof Act.RepairDns repair) {
             return CompletableFuture.completedFuture(node.repairNames(repair.group() == null ? "" : repair.group()));

@@ -31,7 +31,7 @@ final class MasterChanges {
         return recordedAfter(by, reason, master, MasterChange.ADDED, log.addMember(master));
     }
 
-    /** Takes a master's vote, perhaps its own. Never fails: a refusal is a result. */
+    /** Takes a master's vote away, perhaps this master's own. Never fails: a refusal is a result. */
     CompletableFuture<CommandResult> remove(String by, String reason, Endpoint master) {
         return master.equals(settings.own().raft())
                 ? announced(
@@ -71,7 +71,7 @@ final class MasterChanges {
         return result;
     }
 
-    /** Puts on record what this leader couldn't afterwards, does it, and puts on record if that failed. */
+    /** Records a change before making it, since this leader couldn't record it afterwards. If the change fails, records that, too. */
     private CompletableFuture<CommandResult> announced(
             String by,
             String reason,

@@ -20,7 +20,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 
-/** What Prometheus reads of a master. Called on the loop's thread, but for {@link #publishedNames}. */
+/** The Prometheus metrics of a master. Called on the loop's thread, except for {@link #publishedNames}. */
 final class MasterMetrics {
     private static final String SUFFIX = "_micros";
 
@@ -44,7 +44,10 @@ final class MasterMetrics {
     private final Gauge doubting;
     private final Gauge waiting;
 
-    /** Judging a thousand groups takes some ms: often enough for a monitor that asks each few seconds. */
+    /**
+     * The interval at which the groups' readiness is judged. Judging a thousand groups takes some ms, and this is often enough for a
+     * monitor that asks every few seconds.
+     */
     private static final long JUDGE_NANOS = 1_000_000_000;
 
     private long judgedNanos = Long.MIN_VALUE / 2;
@@ -164,7 +167,7 @@ final class MasterMetrics {
         }
     }
 
-    /** The endpoints are these now. */
+    /** Sets the endpoints' metrics from the present groups of endpoints. */
     void endpoints(SortedMap<String, EndpointGroup> groups, SortedMap<String, List<String>> sitesByRegion) {
         endpointHealthy.clear();
         endpointShareLimited.clear();
@@ -179,9 +182,9 @@ final class MasterMetrics {
     }
 
     /**
-     * A moment has passed.
+     * Updates the metrics at a tick of the loop.
      *
-     * @param auditFails the file of the switch log can't be written
+     * @param auditFails true if the file of the switch log can't be written
      */
     void looked(
             Arbiter arbiter,
@@ -265,7 +268,7 @@ final class MasterMetrics {
                 (server, behind) -> dnsServerBehind.labels(server).set(behind));
     }
 
-    /** A group's names are kept no more. */
+    /** Removes the DNS metric of a group whose names are no longer kept. */
     void forgetNames(String group) {
         dnsPending.remove(group);
     }

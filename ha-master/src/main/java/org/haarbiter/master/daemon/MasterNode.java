@@ -96,10 +96,10 @@ public final class MasterNode implements AutoCloseable {
     private static final int SNAPSHOT_SECONDS = 600;
     private static final int REHEARSALS = 100;
 
-    /** Told that the node can't go on; the process must stop. */
+    /** A listener that is told when the node can't go on; the process must then stop. */
     @FunctionalInterface
     public interface FaultListener {
-        /** Any thread. */
+        /** Reports the fault. Any thread. */
         void fault(String sentence, Throwable cause);
     }
 
@@ -146,8 +146,8 @@ public final class MasterNode implements AutoCloseable {
     /**
      * Puts the parts together; nothing runs before {@link #start}.
      *
-     * @param dns where names are published; null for nowhere. Closed with this
-     * @param supervisor told by the decision thread that it goes on
+     * @param dns the provider that publishes names; null for none. It is closed with this node
+     * @param supervisor the service manager, which the decision thread tells that it is still running
      */
     public MasterNode(
             MasterSettings settings,
@@ -323,7 +323,10 @@ public final class MasterNode implements AutoCloseable {
         return Access.everybody(hosts);
     }
 
-    /** Where there are no roles; null otherwise, and for a try on loopback without TLS. */
+    /**
+     * A warning that says who may give commands, if no roles are set. Null if roles are set, and for a trial on loopback without
+     * TLS.
+     */
     static @Nullable String whoMayCommand(MasterSettings settings) {
         if (settings.access() != null) {
             return null;
@@ -340,7 +343,7 @@ public final class MasterNode implements AutoCloseable {
                                 : "set 'access', and tls: {admin: true})");
     }
 
-    /** Where clients of Redis Sentinel needn't log in, and not only this host's reach the port; null otherwise. */
+    /** A warning if clients of Redis Sentinel needn't log in and other hosts can reach the port; null otherwise. */
     static @Nullable String whoMayAskSentinel(MasterSettings settings) {
         Endpoint sentinel = settings.own().sentinel();
         return sentinel == null || settings.sentinelCredentials() != null || sentinel.onLoopback()
@@ -360,7 +363,10 @@ public final class MasterNode implements AutoCloseable {
                 seen == NEVER ? -1 : TimeUnit.NANOSECONDS.toMillis(Math.max(0, Ticker.SYSTEM.nanos() - seen)));
     }
 
-    /** Names are read and written by the caller's thread: the decision thread has better to do. */
+    /**
+     * Tells another master which of the named members this master hears. The caller's thread reads and writes the names, to spare
+     * the decision thread.
+     */
     private CompletableFuture<HearingAnswer> testify(HearingRequest request) {
         SortedSet<MemberName> asked = TestimonyCodec.asked(request);
         return loop.ask(arbiter -> arbiter.listening().testify(asked, Ticker.SYSTEM.nanos()))
@@ -368,8 +374,8 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * Followers learn with the leader's next message only that an entry is committed. A question to the quorum is such a message, so their
-     * DNS servers needn't wait for the next one that has another reason.
+     * Lets the followers know at once that an entry is committed, so that their DNS servers needn't wait. Followers learn of a commit
+     * only with the leader's next message, and a question to the quorum is such a message.
      */
     private void tellTheOthers() {
         log.catchUp().whenComplete((nothing, failure) -> {
@@ -398,7 +404,7 @@ public final class MasterNode implements AutoCloseable {
         }
     }
 
-    /** Beside the start: the first leader shouldn't have to wait for it. */
+    /** Runs the rehearsal in the background during the start, so that the first leader needn't wait for it. */
     private void rehearse() {
         Thread thread = new Thread(
                 () -> {
@@ -411,12 +417,12 @@ public final class MasterNode implements AutoCloseable {
         thread.start();
     }
 
-    /** What this master's files have of the switch log. */
+    /** The part of the switch log that this master's files hold. */
     AuditHistory history() {
         return history;
     }
 
-    /** The loop, for whoever asks or commands. */
+    /** The loop, for questions and commands. */
     public MasterLoop loop() {
         return loop;
     }
@@ -426,23 +432,23 @@ public final class MasterNode implements AutoCloseable {
         return log;
     }
 
-    /** How it stands with each group's names; empty where no DNS is kept, and on followers. */
+    /** The status of each group's names; empty if no DNS is kept, and on followers. */
     public SortedMap<String, NamePublisher.NamesStatus> names() {
         return publisher == null ? new TreeMap<>() : publisher.status();
     }
 
-    /** What the DNS is to say of a group; null where no names are kept. */
+    /** The names that the DNS is to serve for a group; null if no names are kept. */
     @Nullable
     WantedNames namesOf(Group group) {
         return wantedNames == null ? null : wantedNames.of(group).names();
     }
 
-    /** What keeps the zone, for people; empty where these masters keep none. */
+    /** The name of the provider that keeps the zone, for operators; empty if these masters keep no zone. */
     String zoneKeptBy() {
         return publisher == null ? "" : publisher.provider();
     }
 
-    /** Sends names again; a sentence about what is done. */
+    /** Sends the names to the DNS again. The result has a sentence about what is done. */
     CommandResult repairNames(String group) {
         int sent = publisher == null ? 0 : publisher.repair(group);
         if (sent > 0) {
@@ -461,7 +467,7 @@ public final class MasterNode implements AutoCloseable {
                 0);
     }
 
-    /** Completes once every server was asked about the names of a group, or of all where empty. */
+    /** Completes once every DNS server was asked about the group's names. An empty group name means all groups. */
     CompletableFuture<Void> readNames(String group) {
         return publisher == null ? CompletableFuture.completedFuture(null) : publisher.readNow(group);
     }
@@ -501,7 +507,7 @@ public final class MasterNode implements AutoCloseable {
                 : problem;
     }
 
-    /** What speaks against this master's own well-being, as sentences; empty while all is well. */
+    /** This master's own problems, as sentences; empty while all is well. */
     List<String> problems() {
         List<String> problems = new ArrayList<>();
         if (!audit.problem().isEmpty()) {
@@ -652,8 +658,8 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * Clients and the other members are sent to where an agent says that its server is. So with TLS a member of a group can't change its
-     * address, nor can a new one join, by its own word alone.
+     * Checks the server address that an agent reports, since clients and the other members are sent there. With TLS an agent's word
+     * alone can't change a member's address, nor let a new member join.
      */
     private void mustBeWhereItSays(AgentConnection from, Sighting said) throws WireException {
         Group group = loop.state().group(said.group());
@@ -670,7 +676,7 @@ public final class MasterNode implements AutoCloseable {
     private final class LoopObserver implements MasterLoop.Observer {
         private boolean leads;
 
-        /** Since the last tick. */
+        /** True if names have changed since the last tick. */
         private boolean namesAreNew;
 
         @Override
@@ -748,7 +754,10 @@ public final class MasterNode implements AutoCloseable {
             }
         }
 
-        /** An agent is where its server is. So strangers can't keep agents from a master that has just started, either. */
+        /**
+         * Tells the agents' port to expect an agent at each server's address. So strangers can't keep agents out, even from a master
+         * that has just started.
+         */
         private void expectAgents(ClusterState before, ClusterState after) {
             for (Group group : after.groups().values()) {
                 if (group.equals(before.group(group.name()))) {

@@ -45,29 +45,30 @@ import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything a master is told, from one file.
+ * All settings of a master, from one file.
  *
- * @param clusterId the arbiter's identity: masters and data of another are refused
+ * @param clusterId the arbiter's identity: masters and data of another arbiter are refused
  * @param name this master's name among {@code masters}
- * @param masters every voting member by name, this one among them
- * @param join this master starts with an empty log and waits to be added to a running quorum
- * @param dataDirectory of the Raft log and its snapshots
+ * @param masters every voting member by name, including this master
+ * @param join true if this master starts with an empty log and waits to be added to a running quorum
+ * @param dataDirectory the directory of the Raft log and its snapshots
  * @param auditFile the switch log as JSON lines
- * @param timing how fast
- * @param policies of groups that are adopted
- * @param noAcknowledgerMillis how long commits may wait for acknowledgements that nobody gives before something is done
+ * @param timing the intervals and time limits
+ * @param policies the policies that groups get when they are adopted
+ * @param noAcknowledgerMillis how long commits may wait for acknowledgements that no replica gives before the arbiter acts
  * @param whenArbiterLost what primaries do without masters
  * @param drainMillis how long a planned switch may keep a primary drained
  * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
- * @param storms what is minded when many groups lose their primaries at once
+ * @param storms the limits that apply when many groups lose their primaries at once
  * @param blocking how long a group that failed over by itself waits before it does so again
  * @param snapshotEveryEntries how many entries make a snapshot due
- * @param names what the DNS is to say; null where the arbiter has no DNS to keep
- * @param sentinelCredentials what clients of Redis Sentinel must know; null for nothing
- * @param tls for agents, Raft and the admin port; null for plain connections, on loopback or a network of one's own only
+ * @param names the settings of the DNS names; null if the arbiter has no DNS to keep
+ * @param sentinelCredentials the credentials that clients of Redis Sentinel must give; null for none
+ * @param tls the TLS settings for agents, Raft and the admin port; null for plain connections, only on loopback or a private
+ *     network
  * @param adminTls whether the admin port speaks TLS, too; only with {@code tls}
- * @param access who may do what at the admin port; null where that isn't settled
- * @param hooks what is run before and after switches; null for nothing
+ * @param access who may do what at the admin port; null if that isn't set
+ * @param hooks the executables that are run before and after switches; null for none
  */
 public record MasterSettings(
         String clusterId,
@@ -92,10 +93,10 @@ public record MasterSettings(
         @Nullable AccessSettings access,
         @Nullable HookSettings hooks) {
 
-    /** Without other orders nobody who reads is sent to a replica that is further behind, in ms. */
+    /** The default limit of lag, in ms: no reader is sent to a replica that lags more. */
     static final int USUAL_READ_MAX_LAG_MILLIS = 10_000;
 
-    /** Nobody's writes shall wait longer than this for a program of whose time nothing is known. */
+    /** The longest that a failover may wait for a hook. No writes shall wait longer for a program whose running time is unknown. */
     private static final int MOST_FAILOVER_WAIT_MILLIS = 1_000;
 
     private static final Pattern LABEL_WITH_GROUP = Pattern.compile("[A-Za-z0-9_.-]*\\{group\\}[A-Za-z0-9_.-]*");
@@ -106,13 +107,13 @@ public record MasterSettings(
     }
 
     /**
-     * Where one master is reached.
+     * The addresses of one master.
      *
-     * @param raft by the other masters
-     * @param agents by agents
-     * @param admin by {@code hactl} and Prometheus
-     * @param site where it stands; empty where that isn't told
-     * @param sentinel by clients of Redis Sentinel; null where it doesn't answer any
+     * @param raft the address for the other masters
+     * @param agents the address for agents
+     * @param admin the address for {@code hactl} and Prometheus
+     * @param site the master's site; empty if it isn't given
+     * @param sentinel the address for clients of Redis Sentinel; null if the master answers none
      */
     public record Addresses(
             Endpoint raft,
@@ -122,22 +123,22 @@ public record MasterSettings(
             @Nullable Endpoint sentinel) {}
 
     /**
-     * Who may do what at the admin port.
+     * The settings that say who may do what at the admin port.
      *
-     * @param certificates by a name in the certificate, or {@code OU=UNIT}
-     * @param tokensFile tokens of people and programs; null for none
-     * @param openMetrics whether metrics are for everybody
+     * @param certificates the roles, by a name in the certificate or by {@code OU=UNIT}
+     * @param tokensFile the file with the tokens of people and programs; null for none
+     * @param openMetrics whether everybody may read the metrics
      */
     public record AccessSettings(
             SortedMap<String, Role> certificates, @Nullable Path tokensFile, boolean openMetrics) {}
 
     /**
-     * The names of the groups.
+     * The settings of the groups' DNS names.
      *
      * @param writeName template of the name that holds the primary's address; {@code {group}} stands for the group
      * @param readName template of the name that holds the healthy replicas' addresses
-     * @param ttlSeconds of both
-     * @param readMaxLagMillis a replica further behind isn't in the read name
+     * @param ttlSeconds the TTL of both names
+     * @param readMaxLagMillis the most lag that a replica in the read name may have
      * @param limitMillis the longest an update or a read-back may take
      * @param verifyMillis how often served names are read back again
      * @param provider where the zone is, and how it is written
@@ -157,7 +158,7 @@ public record MasterSettings(
         }
     }
 
-    /** By region of the zone's clients, its sites, the nearest first; empty where all are told the same. */
+    /** The sites for each region of the zone's clients, the nearest first; empty if all clients get the same answers. */
     SortedMap<String, List<String>> sitesByRegion() {
         OwnZone zone = names == null ? null : names.own();
         return zone == null ? new TreeMap<>() : zone.sitesByRegion();
@@ -350,7 +351,7 @@ public record MasterSettings(
         }
     }
 
-    /** Where masters answer clients of Redis Sentinel; null where this one doesn't. */
+    /** The settings for answering clients of Redis Sentinel; null if this master answers none. */
     @Nullable
     SentinelSettings sentinel() {
         TreeMap<String, Endpoint> answering = new TreeMap<>();
@@ -526,7 +527,7 @@ public record MasterSettings(
         }
     }
 
-    /** In the stead of settings with a mistake, which is reported: never opened. */
+    /** A placeholder for DNS settings that have a mistake. The mistake is reported, and the placeholder is never opened. */
     private static DnsSettings nothing() {
         return new DnsSettings() {
             @Override

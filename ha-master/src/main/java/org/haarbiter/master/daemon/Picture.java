@@ -20,22 +20,22 @@ import org.haarbiter.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fleet at a glance, made once for all who look at the same time, and in pieces, between which the arbiter decides: of 1,000 groups it takes
- * some 50 ms of the thread that decides over failovers. Whoever asks gets what was true when he asked, or later; but where the log hasn't gone on, it
- * may be up to a second old. For any thread.
+ * The status of the whole fleet, built once for all callers that ask at the same time. It is built in pieces, and the arbiter
+ * decides between them. For 1,000 groups it takes some 50 ms of the thread that decides over failovers. A caller gets what was true
+ * at the call, or later. But if the log hasn't advanced, the status may be up to a second old. For any thread.
  */
 final class Picture implements AutoCloseable {
-    /** So long a decision may have to wait for a piece. */
+    /** The longest that a decision may have to wait for one piece of the picture. */
     private static final long PIECE_NANOS = 2_000_000;
 
-    /** However many people look, pictures take this part of the arbiter's thread at most. */
+    /** Pictures take at most one part in this many of the arbiter's thread, however many callers ask. */
     private static final int SHARE = 20;
 
     private static final long LONGEST_GAP_NANOS = 1_000_000_000;
 
     /** A question to the arbiter on its own thread. */
     interface Asking {
-        /** Fails where the thread has too much to do. */
+        /** Asks the question; fails if the arbiter's thread is overloaded. */
         <T> CompletableFuture<T> ask(Function<Arbiter, T> question);
     }
 
@@ -54,9 +54,9 @@ final class Picture implements AutoCloseable {
     private long lastNanos = Ticker.SYSTEM.nanos() - LONGEST_GAP_NANOS;
 
     /**
-     * Makes nothing yet.
+     * Makes no picture yet.
      *
-     * @param facts from the term; may take some ms
+     * @param facts gives the master's facts for a term; may take some ms
      */
     Picture(Asking arbiter, LongFunction<MasterFacts> facts, LongSupplier appliedIndex) {
         this.arbiter = arbiter;
@@ -71,7 +71,7 @@ final class Picture implements AutoCloseable {
         this.thread = one;
     }
 
-    /** The newest, or the next one. */
+    /** The newest picture if it is still fresh, otherwise the next picture. */
     synchronized CompletableFuture<StatusView> get() {
         Made last = made;
         if (last != null
@@ -96,7 +96,7 @@ final class Picture implements AutoCloseable {
         var unused = thread.schedule(this::make, wait, TimeUnit.NANOSECONDS);
     }
 
-    /** One in the making: on the arbiter's thread, but for its beginning. */
+    /** A picture that is being made. All but its beginning runs on the arbiter's thread. */
     private final class Making {
         private final long beganNanos = Ticker.SYSTEM.nanos();
         private final long index = appliedIndex.getAsLong();
@@ -108,7 +108,7 @@ final class Picture implements AutoCloseable {
             this.wanted = wanted;
         }
 
-        /** The next piece; null where it isn't the last. */
+        /** Makes the next piece. The result is the whole status after the last piece, and null before. */
         private @Nullable StatusView piece(Arbiter of, MasterFacts known, Iterator<String> names) {
             long began = Ticker.SYSTEM.nanos();
             long wallMillis = System.currentTimeMillis();

@@ -22,13 +22,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks every endpoint that the log names, for as long as it does, on every master. One thread does it all; each endpoint is asked
- * once at a time, at moments of its own, and {@link #MOST_AT_ONCE} at the most are asked at once.
+ * Checks every endpoint for as long as the log names it, on every master. One thread does all checks. Each endpoint has its own
+ * schedule and one check at a time. At most {@link #MOST_AT_ONCE} endpoints are checked at once.
  */
 public final class EndpointChecks implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(EndpointChecks.class);
 
-    /** So many connections at the most are open at once; whoever's turn comes then waits for one to end. */
+    /** The most connections that are open at once. A further check that is due waits for one of them to end. */
     static final int MOST_AT_ONCE = 512;
 
     private static final int FIRST_WITHIN_MILLIS = 500;
@@ -57,19 +57,22 @@ public final class EndpointChecks implements AutoCloseable {
     /**
      * Checks nothing yet, and starts no thread before {@link #want}.
      *
-     * @param random when each endpoint is asked; used by one thread
+     * @param random chooses when each endpoint is checked; used by one thread
      */
     public EndpointChecks(Ticker ticker, RandomGenerator random) {
         this.ticker = ticker;
         this.random = random;
     }
 
-    /** What the log names now. Any thread; returns at once. What goes on being checked as it was keeps what is known of it. */
+    /**
+     * Sets the endpoints to check: those that the log names now. Any thread; returns at once. An endpoint whose check is unchanged
+     * keeps its known state.
+     */
     public void want(SortedMap<String, EndpointGroup> groups) {
         loop.execute(() -> change(groups));
     }
 
-    /** What this master finds now. Any thread; fails where it is closed. */
+    /** This master's present findings about the endpoints. Any thread; fails after the checks are closed. */
     public CompletableFuture<EndpointReport> report() {
         return CompletableFuture.supplyAsync(this::found, loop);
     }
@@ -119,7 +122,7 @@ public final class EndpointChecks implements AutoCloseable {
         threads.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     }
 
-    /** One endpoint, and what is known of it. The loop's. */
+    /** One endpoint and its known state. Confined to the event loop. */
     private final class Watched {
         private final Name name;
         private final String address;
@@ -215,7 +218,7 @@ public final class EndpointChecks implements AutoCloseable {
             }
         }
 
-        /** Null where nothing is known, or nothing that is new enough to act upon. */
+        /** The finding about this endpoint; null if nothing is known, or nothing that is new enough to act upon. */
         EndpointReport.@Nullable Finding finding() {
             Boolean healthy = counts.healthy();
             long lastingMillis = (long) LASTING_INTERVALS * check.intervalMillis() + check.timeoutMillis();

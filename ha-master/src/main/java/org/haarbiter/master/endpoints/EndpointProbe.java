@@ -55,13 +55,13 @@ final class EndpointProbe {
     enum Result {
         /** The endpoint did what was expected. */
         SUCCESS,
-        /** It didn't. */
+        /** The endpoint didn't do what was expected. */
         FAILURE,
-        /** This master could not look: that tells nothing of the endpoint. */
+        /** This master could not make the check, which tells nothing about the endpoint. */
         UNKNOWN
     }
 
-    /** How it ended, and what was met, for people. */
+    /** The result of a check, with a detail for operators on what the check met. */
     record Outcome(Result result, String detail) {}
 
     private final EventLoop loop;
@@ -77,7 +77,11 @@ final class EndpointProbe {
     private @Nullable Channel channel;
     private @Nullable ScheduledFuture<?> limit;
 
-    /** @param done called on the loop, once, with nothing left open */
+    /**
+     * Prepares the check.
+     *
+     * @param done gets the outcome; called on the loop, once, with nothing left open
+     */
     EndpointProbe(
             EventLoop loop,
             TlsClients tls,
@@ -94,9 +98,9 @@ final class EndpointProbe {
     }
 
     /**
-     * Called once, on the loop.
+     * Starts the check. Called once, on the loop.
      *
-     * @throws IllegalStateException where this master can't do TLS; then nothing is open
+     * @throws IllegalStateException if this master can't do TLS; then nothing is open
      */
     void start() {
         SslContext context = check.kind().encrypts() ? tls.context(check.trusted()) : null;
@@ -192,7 +196,7 @@ final class EndpointProbe {
         return check.port() == usual ? host : host + ":" + check.port();
     }
 
-    /** Ends it at once, without having found out anything. On the loop. */
+    /** Ends the check at once, without a finding. On the loop. */
     void abandon() {
         end(Result.UNKNOWN, "abandoned, " + step);
     }
@@ -314,7 +318,7 @@ final class EndpointProbe {
         }
     }
 
-    /** What no other handler has taken. */
+    /** The last handler, for the events that no other handler has taken. */
     private final class Last extends ChannelInboundHandlerAdapter {
         @Override
         public void channelInactive(ChannelHandlerContext context) {

@@ -14,13 +14,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * While this master leads, asks itself and every other one what they find of the endpoints, each once at a time, and tells the
- * arbiter. {@link #tick} is the loop's; the rest is thread-safe.
+ * While this master leads, asks every master, itself included, for its findings about the endpoints, and tells the arbiter. Each
+ * master gets one question at a time. {@link #tick} runs on the loop's thread; the rest is thread-safe.
  */
 public final class EndpointRounds {
     private static final Logger LOG = LoggerFactory.getLogger(EndpointRounds.class);
 
-    /** What a master said counts for two silences: a lost answer or two must not make it forgotten. */
+    /** The number of rounds in one silence. A master's report counts for two silences: a lost answer or two must not make it expire. */
     private static final int ROUNDS_IN_A_SILENCE = 2;
 
     private final Masters masters;
@@ -32,11 +32,11 @@ public final class EndpointRounds {
     private long askedNanos = Long.MIN_VALUE / 2;
 
     /**
-     * Asks nobody yet.
+     * Asks no master yet.
      *
-     * @param own what this master finds
-     * @param others what the master of this name finds; fails where it can't be reached
-     * @param arbiterThread carries something out there
+     * @param own gives this master's findings
+     * @param others gives the findings of the master with this name; fails if that master can't be reached
+     * @param arbiterThread runs a task on the arbiter's thread
      */
     public EndpointRounds(
             Masters masters,
@@ -51,7 +51,7 @@ public final class EndpointRounds {
         this.arbiterThread = arbiterThread;
     }
 
-    /** A moment has passed. On the loop's thread; returns at once. */
+    /** Starts a round if one is due. On the loop's thread; returns at once. */
     public void tick(Arbiter arbiter, long nowNanos) {
         if (!arbiter.leading() || arbiter.state().endpoints().isEmpty() || nowNanos - askedNanos < everyNanos) {
             return;

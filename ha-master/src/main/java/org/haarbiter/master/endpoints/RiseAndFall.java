@@ -2,7 +2,7 @@ package org.haarbiter.master.endpoints;
 
 import org.jspecify.annotations.Nullable;
 
-/** Counts checks of one endpoint in a row, so that a single one that went wrong, or right, moves nobody. Not thread-safe. */
+/** Counts consecutive checks of one endpoint, so that a single failure or success moves no clients. Not thread-safe. */
 public final class RiseAndFall {
     private final int rise;
     private final int fall;
@@ -10,17 +10,17 @@ public final class RiseAndFall {
     private int against;
 
     /**
-     * Knows nothing yet.
+     * Starts without any known health.
      *
-     * @param rise so many successes in a row make it healthy
-     * @param fall so many failures in a row make it unhealthy
+     * @param rise the number of successes in a row that make the endpoint healthy
+     * @param fall the number of failures in a row that make the endpoint unhealthy
      */
     public RiseAndFall(int rise, int fall) {
         this.rise = rise;
         this.fall = fall;
     }
 
-    /** The next check; the first one of all decides alone, since something has to be known before clients come. */
+    /** Counts the next check. The very first check decides alone, since something has to be known before clients come. */
     public void count(boolean success) {
         if (healthy == null) {
             healthy = success;
@@ -32,12 +32,12 @@ public final class RiseAndFall {
         }
     }
 
-    /** What follows; null before the first check. */
+    /** Whether the endpoint counts as healthy; null before the first check. */
     public @Nullable Boolean healthy() {
         return healthy;
     }
 
-    /** How many checks in a row said otherwise; 0 where the last one agreed. */
+    /** The number of checks in a row that contradicted the present health; 0 if the last check agreed. */
     int against() {
         return against;
     }

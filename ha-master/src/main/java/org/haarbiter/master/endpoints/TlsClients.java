@@ -8,19 +8,19 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What checks by TLS share, so that sessions are resumed instead of begun anew each time. Made when first needed: the bundle of
- * authorities takes a while to read. Confined to the checks' event loop.
+ * The TLS contexts that checks share, so that sessions are resumed instead of begun anew each time. A context is made when first
+ * needed: the bundle of authorities takes a while to read. Confined to the checks' event loop.
  */
 final class TlsClients {
     private @Nullable SslContext trusting;
     private @Nullable SslContext checking;
 
     /**
-     * For one check.
+     * The TLS context for one check.
      *
-     * @param trusted whether the server's certificate must be of an authority that this Java installation trusts; a check that
-     *     asks no more than whether somebody answers sends no secret, and takes any
-     * @throws IllegalStateException where this Java installation can't do TLS, or can't read its authorities
+     * @param trusted whether the server's certificate must be from an authority that this Java installation trusts. A check that
+     *     only asks whether somebody answers sends no secret, and takes any certificate
+     * @throws IllegalStateException if this Java installation can't do TLS, or can't read its authorities
      */
     SslContext context(boolean trusted) {
         SslContext present = trusted ? checking : trusting;

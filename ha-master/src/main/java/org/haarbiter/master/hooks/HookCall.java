@@ -12,14 +12,15 @@ import org.haarbiter.master.core.state.Switches.End;
 import org.haarbiter.master.core.state.Switches.Switch;
 
 /**
- * One run of a hook that a switch is due: before it while it is under way, after it once it is over.
+ * One run of a hook that is due for a switch. The "before" hook is due while the switch is under way, the "after" hook once it
+ * is over.
  *
- * @param group as the log has it
+ * @param group the group as the log has it
  * @param of the switch
  */
 record HookCall(Group group, Switch of) {
 
-    /** In the order of the groups' names, and of each in that of its switches. */
+    /** The hook calls that are due, in the order of the groups' names, and within a group in the order of its switches. */
     static List<HookCall> due(Iterable<Group> groups) {
         List<HookCall> due = new ArrayList<>();
         for (Group group : groups) {
@@ -40,17 +41,17 @@ record HookCall(Group group, Switch of) {
         return before() ? "before" : "after";
     }
 
-    /** Of the log entry that made it due: with which the switch began, or ended. */
+    /** The index of the log entry that made this call due: the entry with which the switch began, or ended. */
     long index() {
         End end = of.end();
         return end == null ? of.index() : end.index();
     }
 
     /**
-     * For the log, once it has been run.
+     * The log entry that records this call, once the hook has been run.
      *
-     * @param text how it ended
-     * @param details what else is to stand in the switch log
+     * @param text how the hook ended
+     * @param details further details for the switch log
      */
     FleetEntries.HookRan ran(String text, SortedMap<String, String> details, long wallMillis) {
         TreeMap<String, String> all = new TreeMap<>(details);
@@ -59,7 +60,7 @@ record HookCall(Group group, Switch of) {
         return new FleetEntries.HookRan(group.name(), of.epoch(), text, all, wallMillis);
     }
 
-    /** What the executable is told. */
+    /** The environment variables for the hook's executable. */
     SortedMap<String, String> environment() {
         TreeMap<String, String> environment = new TreeMap<>();
         End end = of.end();
@@ -88,7 +89,7 @@ record HookCall(Group group, Switch of) {
                 known == null ? "" : Integer.toString(known.address().port()));
     }
 
-    /** The names that orchestrator gives its hooks, as far as there is something to say. */
+    /** Adds the variables that orchestrator gives its hooks, as far as there are values for them. */
     private void asOrchestrator(Map<String, String> environment, boolean completed) {
         List<String> replicas = group.members().values().stream()
                 .filter(member -> !member.name().equals(of.from()))

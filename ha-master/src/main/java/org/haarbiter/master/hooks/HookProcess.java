@@ -14,21 +14,21 @@ import org.jspecify.annotations.Nullable;
 final class HookProcess {
     private static final long LOOK_MILLIS = 10;
 
-    /** More than a hook has to say: one that runs wild shall not fill the disk. */
+    /** The limit of a hook's output. It is more than a hook needs, and keeps a runaway hook from filling the disk. */
     private static final long MOST_BYTES = 10L << 20;
 
     private static final int KEPT_BYTES = 2_000;
     private static final int KEPT_LINES = 10;
 
-    /** What a program may need of this process' own environment; what a service manager told it is no matter of theirs. */
+    /** The variables of this process's environment that a hook may need. Variables from a service manager are no business of hooks. */
     private static final List<String> PASSED_ON = List.of("PATH", "HOME", "LANG", "TZ");
 
     /**
-     * How it ended.
+     * How a hook's process ended.
      *
-     * @param exitCode -1 where it was killed or couldn't be run
-     * @param problem why it didn't end well; empty where it did
-     * @param output the last lines that it wrote
+     * @param exitCode the exit code; -1 if the process was killed or couldn't be run
+     * @param problem why the process didn't end well; empty if it did
+     * @param output the last lines that the process wrote
      */
     record End(int exitCode, String problem, long millis, String output) {}
 
@@ -71,7 +71,7 @@ final class HookProcess {
         return new End(exitCode, problem, millisSince(begun), said);
     }
 
-    /** Why it had to be killed; empty where it has ended. */
+    /** Waits for the process. The result says why it has to be killed, and is empty if it ended by itself. */
     private static String await(Process process, Path output, long begun, int limitMillis)
             throws InterruptedException, IOException {
         while (!process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS)) {

@@ -17,26 +17,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the hooks that the state says are due, while this master leads, on threads of its own: some at once, of each group one after the
- * other. What waits isn't kept here but in the state, so nothing grows. A hook whose end didn't reach the log is run again by the next
- * leader: each is run once at least.
+ * Runs the hooks that the state says are due, while this master leads, on threads of its own. Several hooks run at once, but
+ * those of one group run one after the other. Waiting hooks are kept in the state, not here, so nothing grows. A hook whose end
+ * didn't reach the log is run again by the next leader: each hook is run at least once.
  */
 public final class HookRuns implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HookRuns.class);
     private static final int AT_ONCE = 8;
     private static final int QUOTED = 300;
 
-    /** Who is told how a hook ended; any thread. */
+    /** A listener that is told how a hook ended. Called on any thread. */
     public interface Listener {
         /**
          * The hook before a switch has ended.
          *
-         * @param begunIndex of the log entry with which the switch, or its preparation, began
-         * @param veto why a planned switch isn't to go on; empty where it is
+         * @param begunIndex the index of the log entry with which the switch, or its preparation, began
+         * @param veto why a planned switch must not go on; empty if it may go on
          */
         void endedBefore(String group, long begunIndex, String veto);
 
-        /** To be committed, with the wall clock's time. */
+        /** Commits the entry, which is made from the wall clock's time. */
         void record(LongFunction<Entry> entry);
     }
 
@@ -49,14 +49,14 @@ public final class HookRuns implements AutoCloseable {
     });
     private final TreeSet<String> busy = new TreeSet<>();
 
-    /** Of hooks that this leader has begun, by the index that made them due. */
+    /** The hooks that this leader has begun, each as the index of the entry that made it due. */
     private final TreeSet<Long> begun = new TreeSet<>();
 
     private boolean leading;
     private boolean ended;
     private @Nullable List<AuditEvent> seen;
 
-    /** Runs nothing before it leads. */
+    /** Runs no hook before this master leads. */
     public HookRuns(HookSettings settings, Listener listener) {
         this.settings = settings;
         this.listener = listener;
@@ -69,7 +69,7 @@ public final class HookRuns implements AutoCloseable {
         seen = null;
     }
 
-    /** Begins what is due and has room. Returns at once; cheap where nothing has changed. */
+    /** Starts the hooks that are due, as far as there is room. Returns at once; cheap if nothing has changed. */
     public synchronized void look(ClusterState state) {
         if (!leading || (seen == state.recent() && !ended)) {
             return;
@@ -128,7 +128,7 @@ public final class HookRuns implements AutoCloseable {
         listener.record(wallMillis -> call.ran(text, details, wallMillis));
     }
 
-    /** Kills what runs. */
+    /** Kills the running hooks. */
     @Override
     public void close() {
         threads.shutdownNow();

@@ -5,18 +5,18 @@ import org.haarbiter.master.core.hearing.Hooks;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is run beside switches.
+ * The settings of the hooks that run before and after switches.
  *
- * @param before the executable before each switch; null for none
- * @param after the one after each; null for none
- * @param limitMillis how long each may run; then it is killed
- * @param veto a planned switch isn't made where the one before it fails
- * @param failoverWaitMillis the longest that an unplanned switch waits for the one before it; 0: not at all
+ * @param before the executable that runs before each switch; null for none
+ * @param after the executable that runs after each switch; null for none
+ * @param limitMillis how long each hook may run; then it is killed
+ * @param veto true if a planned switch isn't made when the hook before it fails
+ * @param failoverWaitMillis the longest that an unplanned switch waits for the hook before it; 0 for not at all
  */
 public record HookSettings(
         @Nullable Path before, @Nullable Path after, int limitMillis, boolean veto, int failoverWaitMillis) {
 
-    /** What the rules mind of them. Another run for the same group may have to end first. */
+    /** The facts about the hooks that the rules need. The wait allows for another run for the same group that may have to end first. */
     public Hooks forRules() {
         return new Hooks(
                 before == null ? 0 : 2 * limitMillis + 1_000, before == null ? 0 : failoverWaitMillis, after != null);

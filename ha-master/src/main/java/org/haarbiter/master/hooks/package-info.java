@@ -1,4 +1,4 @@
-/** Executables of people that the leader runs before and after switches. */
+/** The operators' executables that the leader runs before and after switches. */
 @NullMarked
 package org.haarbiter.master.hooks;
 

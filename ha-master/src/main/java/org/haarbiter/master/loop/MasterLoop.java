@@ -58,7 +58,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     /** Sends an answer to the agent from which a heartbeat came; must not block. */
     @FunctionalInterface
     public interface ReplyPath {
-        /** Sends, or drops: the next answer says it all again. */
+        /** Sends the answer, or drops it: the next answer says it all again. */
         void send(Answer answer);
 
         /** The heartbeat was looked at, or dropped. */
@@ -67,22 +67,22 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     /** The other masters, by the names that the settings give them. Called on the loop's thread, must not block. */
     public interface Witnesses {
-        /** Asks one which of these members it hears; fails where it can't be reached. */
+        /** Asks a master which of these members it hears; fails if that master can't be reached. */
         CompletableFuture<Testimony> ask(String master, SortedSet<MemberName> unheard);
 
-        /** Lets another master lead from here on; where it can't, this one goes on, and says so. */
+        /** Hands the lead to another master. If that fails, this master goes on leading, and logs the failure. */
         void handOver(String master);
     }
 
-    /** What the loop tells the rest of the master; called on the loop's thread, must not block. */
+    /** The listener through which the loop informs the rest of the master. Called on the loop's thread; must not block. */
     public interface Observer {
-        /** The log went on, or a restart reads it again. */
+        /** The state has changed: the log has advanced, or a restart reads it again. */
         void applied(ClusterState before, ClusterState after);
 
         /** This master leads from here on, or no longer; the state is the newest that it was told of. */
         void leading(boolean leading, long term, ClusterState state);
 
-        /** A moment has passed; the arbiter may be looked at. */
+        /** Called at each tick of the loop; the observer may read the arbiter. */
         void tick(Arbiter arbiter, long nowNanos);
 
         /** A heartbeat wasn't believed. */
@@ -93,11 +93,12 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * How often.
+     * The loop's intervals.
      *
      * @param tickMillis how often every group is looked at, whether or not something was heard
-     * @param confirmGapMillis the least time between two confirmations of leadership while somebody in a switch waits
-     * @param steadyGapMillis the same while nobody does: a lease is long, and fewer rounds spare every master's processor
+     * @param confirmGapMillis the least time between two confirmations of leadership while a member in a switch waits
+     * @param steadyGapMillis the least time between them while no such member waits: a lease is long, and fewer rounds spare every
+     *     master's processor
      */
     public record Pace(int tickMillis, int confirmGapMillis, int steadyGapMillis) {}
 
@@ -163,7 +164,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         thread.start();
     }
 
-    /** The log to propose to; it may already have called back. */
+    /** Attaches the log that the loop proposes to. The log may already have called back. */
     public void attach(ReplicatedLog replicatedLog, Witnesses otherMasters) {
         put(() -> {
             log = replicatedLog;
@@ -171,7 +172,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         });
     }
 
-    /** A heartbeat came in. Any thread; dropped, and counted, when the loop can't keep up: the next says it all again. */
+    /**
+     * Hands a heartbeat to the loop. Any thread. If the loop can't keep up, the heartbeat is dropped and counted: the next heartbeat
+     * says it all again.
+     */
     public void heard(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
         if (!inbox.offer(() -> hear(heartbeat, arrivedNanos, replyPath))) {
             droppedHeartbeats.increment();
@@ -196,12 +200,15 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         });
     }
 
-    /** Asks the arbiter on its own thread what the masters need for their work: before anything is decided. */
+    /**
+     * Asks the arbiter a question that the masters need for their work. It is answered on the arbiter's thread, before anything is
+     * decided.
+     */
     public <T> CompletableFuture<T> ask(Function<Arbiter, T> question) {
         return ask(question, inbox::offer);
     }
 
-    /** Asks it for somebody who looks: whoever does keeps no decision back. */
+    /** Asks the arbiter a question for a mere observer. Such questions hold back no decision. */
     public <T> CompletableFuture<T> look(Function<Arbiter, T> question) {
         return ask(question, waiting -> questions.enter(waiting, inbox::offer));
     }
@@ -246,7 +253,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
-    /** The group's decision is made: those who waited for it are judged, until there is another one. Refuses all without a leader. */
+    /**
+     * Judges the commands that waited for the group's decision, until another decision is under way. Refuses all held commands if this
+     * master doesn't lead.
+     */
     private void judgeHeld(String group) {
         for (Held next : List.copyOf(held)) {
             ReplicatedLog replicated = log;
@@ -263,17 +273,17 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Commits what was done outside the arbiter's rules, for the switch log. Any thread.
+     * Commits an entry about something that was done outside the arbiter's rules, for the switch log. Any thread.
      *
-     * @param entry made from the wall clock, in ms
-     * @return its index; fails with {@link NotLeaderException} on a follower
+     * @param entry makes the entry from the wall clock, in ms
+     * @return the entry's index; fails with {@link NotLeaderException} on a follower
      */
     public CompletableFuture<Long> commit(LongFunction<Entry> entry) {
         return whenLeading((replicated, done) ->
                 proposeFor(done, replicated, entry.apply(wallMillis.getAsLong()), index -> index));
     }
 
-    /** On the loop's thread; the future fails where this master doesn't lead, or has too much to do. */
+    /** Runs the work on the loop's thread. The future fails if this master doesn't lead, or is overloaded. */
     private <T> CompletableFuture<T> whenLeading(BiConsumer<ReplicatedLog, CompletableFuture<T>> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
         boolean taken = inbox.offer(() -> {
@@ -399,7 +409,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
-    /** Nobody's writes wait for it, so that the tick is soon enough. */
+    /**
+     * Proposes changes of the serving members, of a pause and of the endpoints' health. No writes wait for these, so once a tick is
+     * soon enough.
+     */
     private void lookWhoIsWell() {
         Entry serving = arbiter.serving(ticker.nanos(), wallMillis.getAsLong());
         if (serving != null) {
@@ -415,7 +428,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
-    /** Asks the other masters about whom this one doesn't hear, and lets one lead that hears more. */
+    /** Asks the other masters about the members that this master doesn't hear. Hands the lead to a master that hears more. */
     private void listenToOthers(long now) {
         Witnesses others = witnesses;
         SortedSet<MemberName> unheard = arbiter.listening().toAsk(now);
@@ -581,7 +594,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         return applied.group(name);
     }
 
-    /** What was heard, for tests that wait for it. */
+    /** The heartbeats last heard from the group's members, for tests that wait for them. */
     public CompletableFuture<TreeMap<String, Heard>> heardOf(String group) {
         return ask(a -> new TreeMap<>(a.heardOf(group)));
     }

@@ -7,13 +7,14 @@ import java.util.function.Predicate;
 import org.haarbiter.time.Ticker;
 
 /**
- * What people and programs ask who look at the arbiter. However many there are, a decision waits for one answer at the most, and all
- * answers together take half of the thread's time. Any thread may come with one; all else is the loop's thread's.
+ * The queue of questions from people and programs that observe the arbiter. However many there are, a decision waits for one
+ * answer at most, and all answers together take half of the thread's time. Any thread may enter a question; all else runs on the
+ * loop's thread.
  */
 final class Questions {
     private static final int MOST = 1_000;
 
-    /** Short answers are made one after the other for so long. */
+    /** How long short answers may be made one after the other. */
     private static final long PIECE_NANOS = 2_000_000;
 
     private final Semaphore room = new Semaphore(MOST);
@@ -27,9 +28,9 @@ final class Questions {
     }
 
     /**
-     * Comes with one; false where too many wait.
+     * Enters a question; false if too many questions wait.
      *
-     * @param inbox the loop's: the answer knows everything that was put in there before, such as the asker's own command
+     * @param inbox the loop's inbox. The answer reflects everything that was put there before, such as the asker's own command
      */
     boolean enter(Runnable question, Predicate<Runnable> inbox) {
         if (!room.tryAcquire()) {
@@ -42,12 +43,12 @@ final class Questions {
         return false;
     }
 
-    /** When the next may be answered; {@code otherwise} where none waits. */
+    /** The time at which the next question may be answered; {@code otherwise} if no question waits. */
     long nextNanos(long otherwise) {
         return waiting.isEmpty() ? otherwise : nextNanos;
     }
 
-    /** Answers one, and more while there is nothing else to do. */
+    /** Answers one question, and more while the loop has nothing else to do. */
     void answer(BooleanSupplier idle) {
         long began = ticker.nanos();
         Runnable question = began < nextNanos ? null : waiting.poll();

@@ -37,12 +37,12 @@ public final class Rehearsal {
     private long index;
     private long sequence;
 
-    /** By member: its last heartbeat, which was answered before it looked at its server again. */
+    /** By member, the sequence number of its last heartbeat, which was answered before its agent probed the server again. */
     private final TreeMap<String, Long> answered = new TreeMap<>();
 
     private long transactions = 100;
 
-    /** With the limits that the real arbiter has. */
+    /** Prepares a rehearsal with the limits that the real arbiter has. */
     public Rehearsal(Limits limits, StateCodec codec) {
         this.limits = limits;
         this.codec = codec;
@@ -121,7 +121,10 @@ public final class Rehearsal {
         decide(arbiter);
     }
 
-    /** Small enough: an arbiter that is asked too rarely takes itself to have been suspended. */
+    /**
+     * The time that passes between decisions at rest. It must be short: an arbiter that is asked too rarely assumes that it was
+     * suspended.
+     */
     private long restNanos() {
         return limits.silenceMillis() * 1_000_000L / 4;
     }

@@ -25,34 +25,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings each group's names to what is wanted, and keeps at it until every authoritative server shows it. Never delays a
- * decision: it has threads of its own. Only a leader wants anything.
+ * Publishes each group's wanted names, and keeps at it until every authoritative server shows them. Never delays a decision: it
+ * has threads of its own. Only a leader publishes names.
  *
- * <p>What comes up while a thread is free goes at once. What comes up while all are under way goes together with the next that is
- * free, so that a storm of switches costs the DNS servers a few messages and nobody waits for company. A server that doesn't answer
- * holds up read-backs only: one thread is kept for updates.
+ * <p>Work that comes up while a thread is free starts at once. Work that comes up while all threads are busy goes in one batch
+ * with the next free thread. So a storm of switches costs the DNS servers a few messages, and no update waits for a batch to fill.
+ * A server that doesn't answer holds up read-backs only: one thread is kept for updates.
  */
 public final class NamePublisher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NamePublisher.class);
     private static final int THREADS = 4;
 
-    /** As many as a read-back of all gets through in the usual limit. */
+    /** The most groups in one batch: as many as can all be read back within the usual limit. */
     private static final int MOST_TOGETHER = 500;
 
     private static final long FIRST_RETRY_MILLIS = 20;
     private static final long LAST_RETRY_MILLIS = 2_000;
 
-    /** A read-back that differs is mostly a secondary that is on its way; each eighth in a row has the update sent again. */
+    /**
+     * The number of differing read-backs in a row after which the update is sent again. Mostly a read-back differs only because a
+     * secondary is still catching up.
+     */
     private static final int READS_FOR_AN_UPDATE = 8;
 
-    /** How it stands with one group. */
+    /** The status of one group's names. */
     public record NamesStatus(WantedNames wanted, boolean served, String detail, List<ServerReading> readings) {
         /** Copies the readings. */
         public NamesStatus {
             readings = List.copyOf(readings);
         }
 
-        /** The names that must not exist and that no server shows; none while not all of them serve what is wanted. */
+        /** The names that must not exist and that no server shows. Empty until all servers serve the wanted names. */
         public SortedSet<String> gone() {
             TreeSet<String> gone = new TreeSet<>();
             for (WantedNames.AddressName name : wanted.names()) {
@@ -64,37 +67,37 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** Told, on one of the publisher's threads, whenever a group's status changes. */
+    /** A listener that is told whenever a group's status changes, on one of the publisher's threads. */
     @FunctionalInterface
     public interface Listener {
         /** The status is new. */
         void changed(NamesStatus status);
     }
 
-    /** What is done for a group next; the first is the most urgent. */
+    /** The next step for a group; the first constant is the most urgent. */
     private enum Step {
         UPDATE,
-        /** Until every server shows an update. */
+        /** Reads the names back until every server shows an update. */
         READ,
-        /** Of names that were served when last seen. */
+        /** Checks names that were served when last seen. */
         CHECK
     }
 
     private enum Place {
         RESTS,
-        /** For a retry. */
+        /** The work waits for a retry. */
         WAITS,
         DUE,
         UNDER_WAY
     }
 
-    /** Guarded by the lock on all of them. */
+    /** The publishing state of one group. Guarded by the lock on the map of all works. */
     private static final class Work {
         final String group;
         WantedNames wanted;
         Place place = Place.RESTS;
 
-        /** Of the newest wait; an older one that ends means nothing. */
+        /** The number of the newest wait; the end of an older wait is ignored. */
         int wait;
 
         int failures;
@@ -110,7 +113,7 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** What was wanted of a group as a thread began with it. */
+    /** The names that were wanted for a group when a thread began to work on it. */
     private record Attempt(Work work, WantedNames wanted) {}
 
     /** Attempts at one step; none means that nothing is due. */
@@ -128,16 +131,19 @@ public final class NamePublisher implements AutoCloseable {
     private final ExecutorService checker;
     private final TreeMap<String, Work> works = new TreeMap<>();
 
-    /** By step, in order; each work stands in one of them once at most. Guarded by {@code works}, as is what follows. */
+    /**
+     * The queue of due work for each step; a work is in one queue at most, and only once. Guarded by {@code works}, as are the fields
+     * below.
+     */
     private final EnumMap<Step, ArrayDeque<Work>> due = new EnumMap<>(Step.class);
 
     private final EnumMap<Step, Integer> busy = new EnumMap<>(Step.class);
     private int idle = THREADS;
 
     /**
-     * Wants nothing yet.
+     * Publishes nothing yet.
      *
-     * @param limit for each update and each read-back
+     * @param limit the time limit for each update and each read-back
      * @param verifyMillis how often names that are served are read back again
      */
     public NamePublisher(DnsProvider provider, Duration limit, long verifyMillis, Listener listener) {
@@ -156,7 +162,7 @@ public final class NamePublisher implements AutoCloseable {
         return thread;
     }
 
-    /** What shall be served from now on. Returns at once; the same wish again changes nothing. */
+    /** Sets the names that shall be served from now on. Returns at once; the same names again change nothing. */
     public void want(WantedNames wanted) {
         synchronized (works) {
             Work work = works.get(wanted.group());
@@ -199,10 +205,10 @@ public final class NamePublisher implements AutoCloseable {
     }
 
     /**
-     * Asks all servers now what they say.
+     * Reads the names back from all servers now.
      *
-     * @param group empty for all
-     * @return completes when the statuses are of after this call
+     * @param group the group's name; empty for all groups
+     * @return completes when the statuses are newer than this call
      */
     public CompletableFuture<Void> readNow(String group) {
         return CompletableFuture.runAsync(
@@ -240,7 +246,7 @@ public final class NamePublisher implements AutoCloseable {
         return new NamesStatus(wanted, served, served ? "" : firstProblem(readings), readings);
     }
 
-    /** This group's names are nobody's business any more: it was removed, and they are gone. */
+    /** Stops keeping a group's names: the group was removed, and its names are gone. */
     public void forget(String group) {
         synchronized (works) {
             Work work = works.remove(group);
@@ -250,7 +256,7 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** Nothing is wanted any more: this master doesn't lead. */
+    /** Stops keeping the names of all groups, since this master doesn't lead. */
     public void forgetAll() {
         synchronized (works) {
             works.clear();
@@ -258,12 +264,12 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** What keeps the zone, for people. */
+    /** The name of the provider that keeps the zone, for operators. */
     public String provider() {
         return provider.name();
     }
 
-    /** How it stands with each group. */
+    /** The status of each group's names. */
     public SortedMap<String, NamesStatus> status() {
         TreeMap<String, NamesStatus> all = new TreeMap<>();
         synchronized (works) {
@@ -276,7 +282,7 @@ public final class NamePublisher implements AutoCloseable {
         return all;
     }
 
-    /** By authoritative server, of how many groups it was last seen not to show the names as they should be. */
+    /** For each authoritative server, the number of groups whose names it didn't show as wanted when last seen. */
     public SortedMap<String, Integer> behindByServer() {
         TreeMap<String, Integer> behind = new TreeMap<>();
         for (NamesStatus status : status().values()) {
@@ -287,7 +293,7 @@ public final class NamePublisher implements AutoCloseable {
         return behind;
     }
 
-    /** By group, what the newest regular check found that will stand in the way later; only groups with something. */
+    /** The future obstacles that the newest regular check found, by group. Groups without any are left out. */
     public SortedMap<String, List<String>> warnings() {
         TreeMap<String, List<String>> all = new TreeMap<>();
         synchronized (works) {
@@ -300,7 +306,7 @@ public final class NamePublisher implements AutoCloseable {
         return all;
     }
 
-    /** With the lock: out of where it stands, into the line for this step. */
+    /** Moves the work from its present place into the queue for this step. The caller holds the lock. */
     private void put(Work work, Step step) {
         if (work.place == Place.DUE) {
             due.values().forEach(line -> line.remove(work));
@@ -322,7 +328,7 @@ public final class NamePublisher implements AutoCloseable {
         return busy.getOrDefault(step, 0);
     }
 
-    /** With the lock: into the line after a while. */
+    /** Puts the work into a queue after a delay. The caller holds the lock. */
     private void wait(Work work, long millis) {
         work.place = Place.WAITS;
         int wait = ++work.wait;
@@ -351,7 +357,7 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** The most urgent of what is due and allowed. Where there is nothing the thread counts as idle, and ends. */
+    /** Takes the most urgent batch that is due and allowed. If there is none, the thread counts as idle, and ends. */
     private Batch next() {
         synchronized (works) {
             for (Step step : Step.values()) {
@@ -371,7 +377,7 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** Whatever isn't allowed is taken up by the thread that is busy with its like, once it is done. */
+    /** True if a thread may take this step now. Otherwise a thread that is busy with a similar step takes it up once it is done. */
     private boolean allowed(Step step) {
         return switch (step) {
             case UPDATE -> true;
@@ -493,7 +499,10 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** On a thread of its own, after a regular read-back of served names: it must not delay a switch's update. */
+    /**
+     * Asks the provider for warnings, after a regular read-back of served names. Runs on a thread of its own, since it must not delay a
+     * switch's update.
+     */
     private void check(Work work, WantedNames wanted) {
         synchronized (works) {
             if (works.get(work.group) != work || !work.wanted.equals(wanted)) {
@@ -524,7 +533,7 @@ public final class NamePublisher implements AutoCloseable {
         return "no authoritative server is configured";
     }
 
-    /** Somebody may have changed the zone by hand, or a secondary may have fallen behind. */
+    /** Queues a check of all served names. Somebody may have changed the zone by hand, or a secondary may have fallen behind. */
     private void verifyAll() {
         synchronized (works) {
             for (Work work : works.values()) {

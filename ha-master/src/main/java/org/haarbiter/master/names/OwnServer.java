@@ -38,8 +38,8 @@ public final class OwnServer implements AutoCloseable {
     /**
      * Answers nothing yet.
      *
-     * @param catchUp completes once {@link #applied} was called with all that was committed before; fails where no quorum can be asked
-     * @param age for whoever asks how old this master's knowledge is; any thread
+     * @param catchUp completes once {@link #applied} was called with all that was committed before; fails if no quorum can be asked
+     * @param age gives the age of this master's state to clients that ask for it; called on any thread
      */
     public OwnServer(
             OwnZone settings,
@@ -71,7 +71,7 @@ public final class OwnServer implements AutoCloseable {
         });
     }
 
-    /** This master has applied this much; on one thread, in the order of the log. */
+    /** Serves the state that this master has applied. Called on one thread, in the order of the log. */
     public void applied(ClusterState state) {
         if (state.namesIndex() == servedIndex) {
             return;
@@ -94,7 +94,7 @@ public final class OwnServer implements AutoCloseable {
         return zone.problem(records, state);
     }
 
-    /** What it counts, and what it knows of its secondaries. */
+    /** The DNS server itself, with its counters and the state of its secondaries. */
     public AuthoritativeServer server() {
         return server;
     }

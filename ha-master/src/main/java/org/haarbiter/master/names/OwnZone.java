@@ -17,9 +17,9 @@ import org.haarbiter.words.Endpoint;
 /**
  * A zone that the masters answer for themselves.
  *
- * @param zone its name, in small letters with a final dot
- * @param servers every authoritative server, by address: those of all masters, and those that copy the zone
- * @param server this master's own
+ * @param zone the zone's name, in small letters with a final dot
+ * @param servers the address of every authoritative server: the masters' servers, and the servers that copy the zone
+ * @param server the settings of this master's own DNS server
  * @param nameServers the names of the zone's servers, with the addresses of those that are in the zone
  * @param sitesByRegion for the clients of each region, sites in the order in which replicas there are preferred for reading
  */
@@ -40,9 +40,9 @@ public record OwnZone(
     }
 
     /**
-     * Reads section {@code dns} of a master's settings; mistakes are noted there.
+     * Reads section {@code dns} of a master's settings; mistakes are noted in the section.
      *
-     * @param name the zone's, in any letters and with or without the final dot
+     * @param name the zone's name, in any case and with or without the final dot
      */
     public static OwnZone read(Section section, String name) {
         String small = name.toLowerCase(Locale.ROOT);

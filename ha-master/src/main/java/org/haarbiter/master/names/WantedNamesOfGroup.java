@@ -15,23 +15,23 @@ import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the zone shall say of a group, which follows from the log alone: the write name holds the primary's address, of a cluster those of its
- * nodes, and only that; the read name those of the replicas that are well, or the primary's where there is none, since a name that doesn't
- * resolve helps nobody; the name of each traffic class what its rule says.
+ * The names that the zone shall hold for a group; they follow from the log alone. The write name holds only the primary's address,
+ * or its nodes' addresses if the primary is a cluster. The read name holds the addresses of the replicas that are well. If there
+ * is none it holds the primary's, since a name that doesn't resolve helps nobody. The name of each traffic class follows its rule.
  *
- * @param writeName template with {@code {group}} in it, relative to the zone
- * @param readName likewise
- * @param ttlSeconds of all
+ * @param writeName template of the write name, with {@code {group}} in it, relative to the zone
+ * @param readName template of the read name, in the same form
+ * @param ttlSeconds the TTL of all these names
  */
 public record WantedNamesOfGroup(String writeName, String readName, int ttlSeconds) {
 
     private static final String GROUP = "{group}";
 
     /**
-     * A group's names, and what speaks against them.
+     * A group's names, and their problems.
      *
-     * @param names what the zone shall say
-     * @param sentences about traffic classes that aren't where they belong, and members that no name can lead to
+     * @param names the names that the zone shall hold
+     * @param sentences the problems: traffic classes that aren't where they belong, and members that no name can lead to
      */
     public record Reading(WantedNames names, List<String> sentences) {
         /** Copies the sentences. */
@@ -40,7 +40,7 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
         }
     }
 
-    /** The names; while a switch hasn't yet chosen who is next they stay as they were, with the epoch that they had. */
+    /** The group's names. Until a switch has chosen its candidate, the names and their epoch stay as they were. */
     public Reading of(Group group) {
         List<WantedNames.AddressName> names = new ArrayList<>();
         names.add(named(written(group.name()), primary(group), group));
@@ -67,9 +67,9 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
     }
 
     /**
-     * The name of a group of endpoints, as clients of no region are told it.
+     * The name of a group of endpoints, as it is served to clients that belong to no region.
      *
-     * @param sitesByRegion by region, its sites, the nearest first: other regions' clients take a part of what endpoints can hold
+     * @param sitesByRegion the sites of each region, the nearest first. Other regions' clients take a part of the endpoints' capacity
      */
     public WantedNames of(EndpointGroup group, SortedMap<String, List<String>> sitesByRegion) {
         List<String> addresses = group.addresses(sitesByRegion).getOrDefault("", List.of());
@@ -81,16 +81,16 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
     }
 
     /**
-     * The name of a group of endpoints that isn't there any more must not exist.
+     * The name of a removed group of endpoints, marked as a name that must not exist.
      *
-     * @param index of the log entry that removed it
+     * @param index the index of the log entry that removed the group
      */
     public WantedNames ofFormerEndpoints(String name, long index) {
         return new WantedNames(
                 name, index, epochName(name), List.of(new WantedNames.AddressName(name, List.of(), ttlSeconds)));
     }
 
-    /** None of the names of a group of databases that is forgotten must exist. */
+    /** The names of a forgotten group of databases, all marked as names that must not exist. */
     public WantedNames ofFormerGroup(String group, FormerGroup former) {
         List<WantedNames.AddressName> names = new ArrayList<>();
         names.add(new WantedNames.AddressName(written(group), List.of(), ttlSeconds));
@@ -110,8 +110,8 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
     }
 
     /**
-     * Why the name might be wanted by a group of databases that isn't there yet; null where it can't be, or names of groups are made so
-     * that any could.
+     * The reason why a future group of databases might need this name. Null if no group could, or if the templates would let any name
+     * be a group's.
      */
     public @Nullable String laterProblem(String name) {
         for (String template : List.of(writeName, readName)) {
@@ -129,7 +129,7 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
         return null;
     }
 
-    /** The name of the record that says since when its names are as they are. */
+    /** The name of the record that says since which epoch the group's names are as they are. */
     static String epochName(String group) {
         return "_ha-epoch." + group;
     }
@@ -143,7 +143,10 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
         return readers.stream().allMatch(member -> addressesOf(group, member).isEmpty()) ? primary(group) : readers;
     }
 
-    /** No address record can hold a host's name, and one such member must not keep its group's other records as they were. */
+    /**
+     * The member's IP addresses, without host names. No address record can hold a host name, and such a member must not block updates
+     * of its group's other records.
+     */
     static List<String> addressesOf(Group group, String member) {
         return group.hostsOf(member).stream()
                 .filter(host -> new RecordData.Host(host).problem() == null)
@@ -183,7 +186,7 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
         return new WantedNames.AddressName(name, List.copyOf(hosts), ttlSeconds);
     }
 
-    /** The name that readers use of a group. */
+    /** The group's read name. */
     String readNameOf(String group) {
         return read(group);
     }

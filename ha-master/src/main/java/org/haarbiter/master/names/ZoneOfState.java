@@ -26,8 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the masters' own DNS servers say, which follows from the log alone: the names of all groups, their epochs, and what people have put
- * beside them. The serial number is the index of the entry by which it changed last. Confined to one thread; cheap where few groups changed.
+ * The zone that the masters' own DNS servers serve; it follows from the log alone. It holds the names of all groups, their epochs,
+ * and the records that operators have added. The serial number is the index of the entry that last changed the zone. Confined to
+ * one thread; cheap if few groups changed.
  */
 public final class ZoneOfState {
     private static final Logger LOG = LoggerFactory.getLogger(ZoneOfState.class);
@@ -37,7 +38,7 @@ public final class ZoneOfState {
 
     private static final int RETRY_SECONDS = 10;
 
-    /** Without any master for so long a secondary stops to answer; names of databases are better old than gone. */
+    /** How long a secondary goes on answering without any master. Old names of databases are better than none. */
     private static final int EXPIRE_SECONDS = 7 * 86_400;
 
     /** How long resolvers may remember that a name doesn't exist. */
@@ -52,7 +53,7 @@ public final class ZoneOfState {
     private ZoneContents contents;
     private ClusterState before = ClusterState.empty();
 
-    /** By group, of databases or of endpoints, the names that it put into the zone. */
+    /** The names that each group, of databases or of endpoints, has put into the zone. */
     private final TreeMap<String, SortedSet<String>> namesOf = new TreeMap<>();
 
     /** By group, why its names can't stand in a zone. */
@@ -61,11 +62,11 @@ public final class ZoneOfState {
     private SortedSet<String> byHand = new TreeSet<>();
 
     /**
-     * Of an empty state.
+     * Starts with the zone of an empty state.
      *
-     * @param zone such as {@code db.example}
-     * @param nameServers the names of the zone's servers with their addresses, by name; the first one stands in the SOA record. Relative names
-     *     get address records
+     * @param zone the zone's name, such as {@code db.example}
+     * @param nameServers the addresses of the zone's servers, by name; the first server stands in the SOA record. Relative names get
+     *     address records
      * @param sitesByRegion for the clients of a region, sites in the order in which replicas there are preferred for reading
      */
     public ZoneOfState(
@@ -115,7 +116,10 @@ public final class ZoneOfState {
         return contents;
     }
 
-    /** The epoch stays until every server was seen without the names, so that a read-back finds it. */
+    /**
+     * Takes the names of forgotten groups out of the zone. The epoch record stays until every server was seen without the names, so
+     * that a read-back finds it.
+     */
     private void putFormerGroups(ClusterState state, ZoneContents.Builder next) {
         state.formerGroups().forEach((name, former) -> {
             if (former.equals(before.formerGroups().get(name))) {
@@ -234,7 +238,7 @@ public final class ZoneOfState {
         put(group.name(), sets, next);
     }
 
-    /** These are all records of the group from now on. */
+    /** Replaces all records of the group by these. */
     private void put(String group, SortedMap<String, List<RecordSet>> sets, ZoneContents.Builder next) {
         String problem = problem(sets);
         if (problem != null) {
@@ -251,7 +255,10 @@ public final class ZoneOfState {
         namesOf.put(group, new TreeSet<>(sets.keySet()));
     }
 
-    /** One group's mistake mustn't keep the zone of all others as it is. */
+    /**
+     * The reason why these records can't stand in a zone; null if they can. One group's mistake must not block the zone's updates for
+     * all other groups.
+     */
     private @Nullable String problem(SortedMap<String, List<RecordSet>> sets) {
         ZoneContents.Builder trial = empty.next(1);
         sets.forEach(trial::put);
@@ -263,7 +270,7 @@ public final class ZoneOfState {
         }
     }
 
-    /** By region, the addresses of the readers in the first of its sites that has any; no entry where none of its sites has. */
+    /** For each region, the readers' addresses in the first of its sites that has readers. A region without readers has no entry. */
     private SortedMap<String, List<String>> readersByRegion(Group group) {
         TreeMap<String, List<String>> byRegion = new TreeMap<>();
         sitesByRegion.forEach((region, sites) -> {
@@ -283,7 +290,7 @@ public final class ZoneOfState {
         return byRegion;
     }
 
-    /** A and AAAA records; of a region whose addresses are of one kind only, the other kind is that of everybody. */
+    /** The A and AAAA records for the addresses. A region with addresses of only one kind gets the common records of the other kind. */
     private static List<RecordSet> addressSets(
             List<String> addresses, int ttlSeconds, SortedMap<String, List<String>> byRegion) {
         List<RecordSet> sets = new ArrayList<>();
@@ -357,7 +364,7 @@ public final class ZoneOfState {
                 .orElse(null);
     }
 
-    /** Of one name. What only some regions had before the usual records were taken out waits until there are such again. */
+    /** The record sets of one name. Regional records whose usual records were removed are left out until there are usual records again. */
     private static List<RecordSet> sets(List<RecordsByHand> all) {
         List<RecordSet> sets = new ArrayList<>();
         for (RecordsByHand usual : all) {

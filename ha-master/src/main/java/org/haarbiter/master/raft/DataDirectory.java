@@ -20,15 +20,15 @@ import org.jspecify.annotations.Nullable;
 import org.rocksdb.NativeLibraryLoader;
 
 /**
- * The directory that holds one member's log. It is locked against a second process, and remembers whose it is: the Raft
- * library itself would take a log of another cluster, or of another member, without a word.
+ * The directory that holds one member's log. It is locked against a second process, and records its owner. The Raft library itself
+ * would silently take the log of another cluster, or of another member.
  */
 final class DataDirectory implements AutoCloseable {
     private static final String IDENTITY = "identity";
     private static final String LOCK = "lock";
     private static final String PROBE = "write-probe";
 
-    /** Whoever reads the log knows all groups and their addresses. */
+    /** Permissions for the owner only, since the log reveals all groups and their addresses. */
     private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
@@ -86,7 +86,7 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
-    /** Whether a member's log is or was there; true where that can't be told. */
+    /** True if the directory holds or has held a member's log, or if that can't be told. */
     static boolean mayHaveBeenUsed(Path path) {
         return !Files.notExists(path.resolve(IDENTITY));
     }

@@ -31,12 +31,12 @@ final class FrameDecoder extends ByteToMessageDecoder {
         this.greeted = greeted;
     }
 
-    /** For an accepted connection: a greeting of this group, then requests. */
+    /** A decoder for an accepted connection: it reads a greeting of this group, then requests. */
     static FrameDecoder ofRequests(String groupId) {
         return new FrameDecoder(groupId, true, false);
     }
 
-    /** For a connection this node made: answers only. */
+    /** A decoder for a connection that this node made: it reads answers only. */
     static FrameDecoder ofAnswers(String groupId) {
         return new FrameDecoder(groupId, false, true);
     }

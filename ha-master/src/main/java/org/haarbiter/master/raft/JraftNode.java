@@ -64,12 +64,12 @@ public final class JraftNode implements ReplicatedLog {
     private static final int DISK_CHECK_MILLIS = 5000;
     private static final int ADAPT_MILLIS = 1000;
 
-    /** A leader speaks so often in an election timeout. */
+    /** The number of heartbeats that a leader sends in one election timeout. */
     private static final int HEARTBEATS = 6;
 
     /**
-     * A node that has never heard of a leader needn't wait out a silence of one: it stands after this part of the usual time. The
-     * others refuse it where they do have a leader.
+     * The divisor of the first election timeout. A node that has never heard of a leader needn't wait out a leader's silence, so it
+     * stands for election sooner. The other nodes refuse it if they do have a leader.
      */
     private static final int FIRST_ELECTION_FRACTION = 3;
 
@@ -133,8 +133,8 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * The log's files are allocated ahead and little is decided on a quiet day: a full disk would first be met in the middle
-     * of a switch, perhaps on every master at once.
+     * Checks that the disk still takes data. The log's files are allocated ahead, and little is decided on a quiet day. So a full disk
+     * would otherwise first be met in the middle of a switch, perhaps on every master at once.
      */
     private void checkDisk() {
         DataDirectory held = directory;
@@ -163,7 +163,7 @@ public final class JraftNode implements ReplicatedLog {
         made.resetElectionTimeoutMs(settings.electionTimeoutMillis() / FIRST_ELECTION_FRACTION);
     }
 
-    /** On a crowded machine the leader's word is late: its silence must last longer there. */
+    /** Adapts the election timeout to the load. On a crowded machine the leader's messages are late, so its silence must last longer. */
     private void adaptTimeout() {
         NodeImpl running = node;
         if (running == null || closed.get() || !leaderKnown.get()) {
@@ -179,7 +179,7 @@ public final class JraftNode implements ReplicatedLog {
         }
     }
 
-    /** A leader is known: from here on its silence must last for as long as the settings say. */
+    /** Restores the election timeout of the settings, once a leader is known. */
     private void electAsUsual() {
         if (!closed.get() && leaderKnown.compareAndSet(false, true)) {
             // Not on the thread that applies the log: the node may hold its lock while it waits for that one.
@@ -315,7 +315,7 @@ public final class JraftNode implements ReplicatedLog {
         return leader;
     }
 
-    /** {@inheritDoc} As this node knows them. Not to be called by the listener. */
+    /** {@inheritDoc} The list is as this node knows it. Not to be called by the listener. */
     @Override
     public List<Endpoint> members() {
         NodeImpl running = node;
@@ -326,7 +326,7 @@ public final class JraftNode implements ReplicatedLog {
         return seen == null ? settings.initialMembers() : ours(seen.listPeers());
     }
 
-    /** What this node's port refused, for metrics. */
+    /** The limits of this node's port, with its refusals, for metrics. */
     public PortLimits limits() {
         return transport.server().limits();
     }
@@ -423,16 +423,19 @@ public final class JraftNode implements ReplicatedLog {
         return begun.done.whenComplete((nothing, failure) -> transfer.compareAndSet(begun, null));
     }
 
-    /** Answers other masters that ask whom this one hears. To be called before {@link #start}; the function must not block. */
+    /**
+     * Sets the function that tells other masters which members this master hears. To be called before {@link #start}; the function must
+     * not block.
+     */
     public void answerHearing(Function<HearingRequest, CompletableFuture<HearingAnswer>> answers) {
         transport.server().registerProcessor(new QuestionProcessor<>(HearingRequest.class, answers, requests));
     }
 
     /**
-     * Asks another master whom it hears. Any thread.
+     * Asks another master which members it hears. Any thread.
      *
-     * @param limit the longest that an answer is waited for
-     * @return fails where the master isn't connected, or doesn't answer in time
+     * @param limit the longest wait for the answer
+     * @return the answer; fails if the master isn't connected, or doesn't answer in time
      */
     public CompletableFuture<HearingAnswer> askHearing(Endpoint member, HearingRequest request, Duration limit) {
         return ask(member, request, HearingAnswer.class, limit);
@@ -466,7 +469,7 @@ public final class JraftNode implements ReplicatedLog {
         return answer;
     }
 
-    /** For fault tests in this package. */
+    /** The transport, for fault tests in this package. */
     PeerTransport transport() {
         return transport;
     }

@@ -3,8 +3,8 @@ package org.haarbiter.master.raft;
 import org.haarbiter.words.RecentLongest;
 
 /**
- * How long this node went without a word of its leader, while there was one: on a crowded machine the word is late, and a node that stood
- * for election at each such time would depose leaders for nothing. Thread-safe.
+ * The gaps between the leader's messages to this node, while there was a leader. On a crowded machine the messages are late. A node
+ * that stood for election each time would depose leaders for nothing. Thread-safe.
  */
 final class LeaderGaps {
     /** A silence must be so many times as long as the longest gap. */
@@ -17,7 +17,7 @@ final class LeaderGaps {
     private long heardNanos;
     private final RecentLongest gaps = new RecentLongest();
 
-    /** A leader of that term has spoken. */
+    /** Records a message from the leader of the given term. */
     synchronized void heard(long ofTerm, long nowNanos) {
         // The time without a leader, before a new one, tells of no delay.
         if (ofTerm == term) {
@@ -28,9 +28,9 @@ final class LeaderGaps {
     }
 
     /**
-     * After how long a silence of the leader this node should stand for election, in ms.
+     * The election timeout, in ms: how long the leader must be silent before this node stands for election.
      *
-     * @param usualMillis where nothing is late
+     * @param usualMillis the timeout when no message is late
      */
     synchronized int timeoutMillis(int usualMillis, long nowNanos) {
         long wanted = MARGIN * gaps.longest(nowNanos) / 1_000_000;

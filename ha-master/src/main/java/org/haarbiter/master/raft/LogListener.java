@@ -1,13 +1,13 @@
 package org.haarbiter.master.raft;
 
 /**
- * What the log tells its owner. All methods but {@link #fault} are called by one thread, in log order; none may block.
- * State lives in memory: a restart loads the newest snapshot and applies every later entry again, so applying must have
+ * The listener through which the log informs its owner. All methods but {@link #fault} are called by one thread, in log order; none
+ * may block. State lives in memory: a restart loads the newest snapshot and applies every later entry again. So applying must have
  * no effect outside the state.
  */
 public interface LogListener {
 
-    /** A committed entry. An exception stops the node: no entry is ever skipped. */
+    /** Applies a committed entry. An exception stops the node: no entry is ever skipped. */
     void apply(long index, long term, byte[] entry);
 
     /** The state as bytes. */

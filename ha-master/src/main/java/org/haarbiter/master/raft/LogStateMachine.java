@@ -19,13 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns the library's calls into those of {@link LogListener}. Whatever the listener throws ends the node: an entry that
- * one member skips makes its state another one for ever.
+ * Turns the library's calls into calls of {@link LogListener}. Any exception from the listener ends the node: a member that skipped
+ * an entry would have a different state for ever.
  */
 final class LogStateMachine implements StateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(LogStateMachine.class);
 
-    /** What the node wants to hear besides. Called by the log's thread; none may block. */
+    /** The further events that the node needs. Called by the log's thread; none may block. */
     interface Events {
         void leading(long term);
 
@@ -37,10 +37,10 @@ final class LogStateMachine implements StateMachine {
 
         void membersChanged(Configuration members);
 
-        /** Again and again until one is saved. */
+        /** A snapshot is due. Called again and again until a snapshot is saved. */
         void snapshotDue();
 
-        /** Any thread. */
+        /** Reports a failure that the node can't go on after. Any thread. */
         void failed(String sentence, Throwable cause);
     }
 

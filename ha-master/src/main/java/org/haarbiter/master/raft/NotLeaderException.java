@@ -9,7 +9,7 @@ public final class NotLeaderException extends Exception {
 
     private final transient @Nullable Endpoint leader;
 
-    /** With the leader's address where it is known. */
+    /** Creates the exception, with the leader's address if it is known. */
     public NotLeaderException(String message, @Nullable Endpoint leader) {
         super(message);
         this.leader = leader;

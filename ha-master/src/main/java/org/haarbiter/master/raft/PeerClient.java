@@ -15,8 +15,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The library's view of the links to the other masters. No call waits for a connection: the library asks while it holds
- * the node's lock, and a peer without power would stop the votes of the living.
+ * The library's view of the links to the other masters. No call waits for a connection, since the library calls while it holds the
+ * node's lock. A peer without power would otherwise stop the votes of the running masters.
  */
 final class PeerClient implements RpcClient {
     private @Nullable ReplicatorGroup replicators;

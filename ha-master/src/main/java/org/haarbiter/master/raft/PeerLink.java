@@ -64,14 +64,14 @@ final class PeerLink {
     private boolean failureTold;
     private int pingsSinceAnswer;
 
-    /** The peer has answered on the present connection: it took the greeting, and with TLS the certificate. */
+    /** True if the peer has answered on the present connection: it accepted the greeting, and with TLS the certificate. */
     private boolean proven;
 
     private @Nullable Channel channel;
     private @Nullable ScheduledFuture<?> pings;
     private @Nullable ScheduledFuture<?> reconnect;
 
-    /** Set once greeting and handshake are done; read by any thread. */
+    /** The channel, set once greeting and handshake are done; read by any thread. */
     private volatile @Nullable Channel ready;
 
     PeerLink(PeerTransport transport, Endpoint peer, EventLoop loop) {
@@ -359,7 +359,7 @@ final class PeerLink {
         }
     }
 
-    /** Tells the caller on the thread it asked for: the library takes the node's lock in it. */
+    /** Runs the callback on the thread that the caller asked for: the library takes the node's lock in the callback. */
     private void finish(@Nullable InvokeCallback callback, @Nullable Object answer, @Nullable Throwable failure) {
         if (callback == null) {
             return;

@@ -92,7 +92,7 @@ enum PeerMessage {
         return message instanceof RpcRequests.ErrorResponse || (answer != null && answer.isInstance(message));
     }
 
-    /** One without content. */
+    /** An empty message of this kind. */
     Message prototype() {
         return prototype;
     }

@@ -8,8 +8,8 @@ import com.alipay.sofa.jraft.util.SPI;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the Raft library finds our transport, by its service file. The library's own transport binds every interface and
- * decodes Java objects.
+ * The factory through which the Raft library finds our transport, by its service file. The library's own transport binds every
+ * interface and decodes Java objects.
  */
 @SPI(priority = 100)
 public final class PeerRpcFactory implements RaftRpcFactory {
@@ -31,7 +31,7 @@ public final class PeerRpcFactory implements RaftRpcFactory {
         return client;
     }
 
-    /** PeerServer keeps the order itself; see there. */
+    /** False, since PeerServer keeps the order of appended entries itself; see there. */
     @Override
     public boolean isReplicatorPipelineEnabled() {
         return false;

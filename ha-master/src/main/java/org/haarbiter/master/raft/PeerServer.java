@@ -48,10 +48,10 @@ import org.slf4j.LoggerFactory;
 final class PeerServer implements RpcServer {
     private static final Logger LOG = LoggerFactory.getLogger(PeerServer.class);
 
-    /** A cluster has at most a few masters; the rest is somebody knocking. */
+    /** The most connections in all. A cluster has at most a few masters; further connections come from strangers. */
     private static final int MOST_CONNECTIONS = 64;
 
-    /** So that one that knocks can't keep the other masters out. */
+    /** The most connections from one address, so that one stranger can't keep the other masters out. */
     private static final int MOST_OF_ADDRESS = 16;
 
     private static final int QUEUED_APPENDS = 4096;
@@ -152,17 +152,17 @@ final class PeerServer implements RpcServer {
                         TimeUnit.MILLISECONDS);
     }
 
-    /** How late the leader's word was. */
+    /** The gaps between the leader's messages. */
     LeaderGaps gaps() {
         return gaps;
     }
 
-    /** What was refused, for metrics. */
+    /** The port's limits, with its refusals, for metrics. */
     PortLimits limits() {
         return entrance.limits();
     }
 
-    /** Another master is at this address: strangers elsewhere can't keep it from connecting. */
+    /** Marks this address as another master's, so that strangers elsewhere can't keep that master from connecting. */
     void expect(InetAddress address) {
         entrance.know(address);
     }

@@ -11,12 +11,12 @@ import org.haarbiter.link.Tls;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Mutual TLS between masters. Both are asked for at each connection, so that renewed certificates count from then on.
+ * Mutual TLS between masters. Both contexts are fetched at each connection, so that renewed certificates count from then on.
  *
- * @param server for inbound connections
- * @param client for outbound connections
- * @param check whether the other end is a master
- * @param guard closes a connection whose certificate counts no more, and says whether it does now
+ * @param server the context for inbound connections
+ * @param client the context for outbound connections
+ * @param check tests whether the other end is a master
+ * @param guard closes a connection whose certificate is no longer accepted, and says whether the certificate is accepted now
  */
 public record PeerTls(
         Supplier<SslContext> server,
@@ -24,12 +24,12 @@ public record PeerTls(
         PeerCheck check,
         BiPredicate<SSLSession, Channel> guard) {
 
-    /** With these keys; the other end's certificate must name a master. */
+    /** Mutual TLS with these keys; the other end's certificate must name a master. */
     public static PeerTls of(Tls tls) {
         return new PeerTls(tls::server, tls::client, tls.anyMaster(), tls::guard);
     }
 
-    /** What speaks against the other end of a connection that is just made; null where nothing does. */
+    /** The reason to refuse the other end of a new connection; null if there is none. */
     @Nullable
     String problem(SSLSession session, Channel channel) {
         String problem = check.problem(CertificateNames.of(session));

@@ -43,8 +43,8 @@ final class Proposal implements Closure {
     }
 
     /**
-     * The library refuses with one and the same code an entry that it never took and one that it had sent out before it
-     * was deposed; only the words differ. Words that are not known here count as "unknown".
+     * True if the status shows that the entry was never appended. The library uses one code both for an entry that it never took and
+     * for an entry it sent out before it was deposed. Only the messages differ. A message that is not known here counts as "unknown".
      */
     private static boolean neverAppended(Status status) {
         String words = String.valueOf(status.getErrorMsg());

@@ -2,7 +2,10 @@ package org.haarbiter.master.raft;
 
 import com.alipay.sofa.jraft.option.NodeOptions;
 
-/** The library hands its options to the client it has the factory make: the way a node's transport reaches its client. */
+/**
+ * The node's options, which carry the node's transport to its client. The library hands its options to the client that the factory
+ * makes.
+ */
 final class RaftNodeOptions extends NodeOptions {
     private static final int LATE_ANSWERS = 3;
 
@@ -13,9 +16,9 @@ final class RaftNodeOptions extends NodeOptions {
     }
 
     /**
-     * How long a leader goes on without an answer of the others' majority. Nothing hangs on its being short: what a leader says counts only
-     * once a majority has confirmed it, and another one that was elected meanwhile ends it. A leader that steps down because answers are
-     * late leaves everybody without one, where all are merely slow.
+     * How long a leader goes on without an answer from a majority. Nothing relies on this time being short. A leader's word counts only
+     * once a majority has confirmed it, and a leader that was elected meanwhile ends the old lead. If all masters are merely slow, a
+     * leader that steps down over late answers leaves them without any leader.
      */
     @Override
     public int getLeaderLeaseTimeoutMs() {

@@ -9,22 +9,22 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one node of the replicated log needs to know.
+ * The settings of one node of the replicated log.
  *
- * @param clusterId names the cluster, the same on all its members: 1 to 64 letters, digits, {@code -} or {@code _}; a
- *     node of another cluster is refused by the transport, and a data directory of another cluster at start
+ * @param clusterId names the cluster, the same on all its members: 1 to 64 letters, digits, {@code -} or {@code _}. The transport
+ *     refuses a node of another cluster, and the start refuses a data directory of another cluster
  * @param self the address this node binds and the others reach it at
- * @param initialMembers all first members, this node among them; empty for a node that waits to be added ({@code
- *     addMember}). Read only while the data directory is empty
- * @param dataDirectory where log, votes and snapshots live; made if it is missing
+ * @param initialMembers all first members, this node among them; empty for a node that waits to be added
+ *     ({@code addMember}). Read only while the data directory is empty
+ * @param dataDirectory the directory for log, votes and snapshots; made if it is missing
  * @param electionTimeoutMillis silence of the leader after which a member stands for election, 300 to 60,000; under 300 a
  *     loaded machine changes leaders for nothing
- * @param maxElectionDelayMillis jitter added to each election timeout, 100 to 60,000; a narrow one makes split votes
+ * @param maxElectionDelayMillis jitter added to each election timeout, 100 to 60,000; a narrow jitter makes split votes
  * @param connectTimeoutMillis how long one attempt to connect to a peer may take, 10 to 10,000. Nothing waits for it:
  *     peers are connected in the background
  * @param snapshotIntervalSeconds a snapshot is saved at this interval when there is something new, 1 to 86,400
- * @param snapshotEveryEntries and after this many entries, 1 to 1,000,000
- * @param tls null for plain text, which is for the loopback interface and the lab only
+ * @param snapshotEveryEntries a snapshot is also saved after this many entries, 1 to 1,000,000
+ * @param tls the mutual TLS; null for plain text, which is for the loopback interface and the lab only
  */
 public record RaftSettings(
         String clusterId,
@@ -69,7 +69,7 @@ public record RaftSettings(
         return new RaftSettings(clusterId, self, initialMembers, dataDirectory, 500, 300, 50, 600, 1000, null);
     }
 
-    /** The same with other election times. */
+    /** A copy of these settings with other election times. */
     public RaftSettings withElection(int timeoutMillis, int maxDelayMillis) {
         return new RaftSettings(
                 clusterId,
@@ -84,7 +84,7 @@ public record RaftSettings(
                 tls);
     }
 
-    /** The same with another rhythm of snapshots. */
+    /** A copy of these settings with other snapshot intervals. */
     public RaftSettings withSnapshots(int intervalSeconds, int everyEntries) {
         return new RaftSettings(
                 clusterId,
@@ -99,7 +99,7 @@ public record RaftSettings(
                 tls);
     }
 
-    /** The same with mutual TLS. */
+    /** A copy of these settings with mutual TLS. */
     public RaftSettings withTls(PeerTls mutual) {
         return new RaftSettings(
                 clusterId,

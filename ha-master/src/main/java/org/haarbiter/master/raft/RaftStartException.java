@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 public final class RaftStartException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** With the sentence and, where there is one, what lies beneath. */
+    /** Creates the exception from the sentence and its cause, if there is a cause. */
     public RaftStartException(String sentence, @Nullable Throwable cause) {
         super(sentence, cause);
     }

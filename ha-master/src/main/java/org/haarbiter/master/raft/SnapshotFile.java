@@ -31,7 +31,7 @@ final class SnapshotFile {
     }
 
     /**
-     * Reads it back.
+     * Reads the state's bytes back from the file.
      *
      * @throws IOException also when the file is damaged
      */

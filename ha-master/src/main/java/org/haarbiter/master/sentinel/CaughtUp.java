@@ -5,15 +5,19 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes sure that this master has what a quorum has committed, with at most one question to the quorum under way: who asks meanwhile
- * waits for the next one, which begins when that ends. Thread-safe.
+ * Makes sure that this master has what a quorum has committed, with at most one question to the quorum under way. A caller that asks
+ * meanwhile waits for the next question, which begins when the present one ends. Thread-safe.
  */
 final class CaughtUp {
     private final Supplier<CompletableFuture<Void>> quorum;
     private boolean asking;
     private @Nullable CompletableFuture<Void> next;
 
-    /** @param quorum asks; its answer is about the time of the question or later */
+    /**
+     * Asks nothing yet.
+     *
+     * @param quorum asks the quorum; the answer is about the time of the question or later
+     */
     CaughtUp(Supplier<CompletableFuture<Void>> quorum) {
         this.quorum = quorum;
     }

@@ -13,12 +13,12 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One client's talk: which version of the protocol it speaks, who it is, what it has subscribed to, and what it is answered. Pure
- * but for the groups, which it asks for. Confined to the thread of the client's connection.
+ * One client's session: its protocol version, its identity, its subscriptions, and the answers that it gets. Pure, except that it
+ * asks for the groups. Confined to the thread of the client's connection.
  */
 final class Conversation {
 
-    /** What every conversation knows of this master. */
+    /** The facts about this master that every conversation needs. */
     record Self(
             String id,
             List<Endpoint> others,
@@ -27,15 +27,15 @@ final class Conversation {
 
     /** The Redis groups as this master has them now. */
     interface Groups {
-        /** All of them. */
+        /** All Redis groups, by name. */
         SortedMap<String, Watched> all();
 
-        /** One; null where there is none of that name. */
+        /** The Redis group with this name; null if there is none. */
         @Nullable
         Watched of(String name);
     }
 
-    /** What is said to a request. */
+    /** The answer to a request. */
     record Answer(List<Reply> replies, boolean thenClose) {
         static Answer of(Reply reply) {
             return new Answer(List.of(reply), false);
@@ -44,10 +44,10 @@ final class Conversation {
 
     private static final int SUBSCRIPTIONS_LIMIT = 64;
 
-    /** The account of those who name none. */
+    /** The user name of clients that give none. */
     private static final String USUAL_USER = "default";
 
-    /** Clients look here for what the protocol can do. */
+    /** The Redis version that is reported. Clients read from it what the protocol can do. */
     private static final String PROTOCOL_OF_REDIS = "7.2.0";
 
     private static final Reply HELP = Reply.texts(
@@ -78,12 +78,12 @@ final class Conversation {
         this.known = self.credentials() == null;
     }
 
-    /** 2 or 3, as the client wants it. */
+    /** The protocol version that the client wants: 2 or 3. */
     int version() {
         return version;
     }
 
-    /** What a subscriber is told of an event; empty where it doesn't listen to it. */
+    /** The messages that this client gets for an event; empty if it hasn't subscribed to the event. */
     List<Reply> told(String channel, String message) {
         List<Reply> told = new ArrayList<>();
         if (channels.contains(channel)) {
@@ -101,7 +101,7 @@ final class Conversation {
         return new Reply.Push(Reply.texts(words).items());
     }
 
-    /** The answer depends on the groups, so this master must know first that it has what the quorum has. */
+    /** True if the answer depends on the groups. This master must then first know that it has caught up with the quorum. */
     boolean needsGroups(List<String> request) {
         return known
                 && List.of("SENTINEL", "INFO", "ROLE").contains(word(request, 0))
@@ -215,8 +215,9 @@ final class Conversation {
     }
 
     /**
-     * Where no password is wanted any is right, as at a Sentinel whose default user has none: many clients are set up with one that
-     * nobody needs. A client that knows only a password says that it is the default user.
+     * True if the credentials are right. If no password is required, any password is right, as at a Sentinel whose default user has
+     * none. Many clients are set up with a password that nobody needs. A client that knows only a password says that it is the default
+     * user.
      */
     private boolean matches(String user, String password) {
         Credentials credentials = self.credentials();
@@ -225,7 +226,7 @@ final class Conversation {
                         && same(credentials.password(), password));
     }
 
-    /** In a time that doesn't tell how much of it was right. */
+    /** Compares two texts in a time that doesn't reveal how much of them matched. */
     private static boolean same(String one, String other) {
         return MessageDigest.isEqual(one.getBytes(StandardCharsets.UTF_8), other.getBytes(StandardCharsets.UTF_8));
     }
@@ -420,7 +421,7 @@ final class Conversation {
         return new Reply.Array(all);
     }
 
-    /** The sections that are asked for; all where none is. */
+    /** The INFO sections that the request names; all sections if it names none. */
     private String info(List<String> request) {
         List<String> sections = request.stream()
                 .skip(1)

@@ -33,7 +33,7 @@ record Glob(String pattern) {
         return at == pattern.length();
     }
 
-    /** Where the pattern goes on after the part at this place; -1 where that part doesn't take the character. */
+    /** The position in the pattern after the part at the given position; -1 if that part doesn't match the character. */
     private int after(int at, char taken) {
         char sign = pattern.charAt(at);
         if (sign == '?') {

@@ -5,7 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** What is said to a client, before it is known in which version of the protocol. Immutable. */
+/** A reply to a client, independent of the protocol version. Immutable. */
 sealed interface Reply {
     Reply OK = new Simple("OK");
     Reply NOBODY = new NullArray();
@@ -22,7 +22,7 @@ sealed interface Reply {
     /** A text. */
     record Text(String value) implements Reply {}
 
-    /** Where a list would stand and there is none: a null array, in version 3 a null. */
+    /** A missing list: a null array, or a null in version 3. */
     record NullArray() implements Reply {}
 
     /** A list. */
@@ -36,7 +36,7 @@ sealed interface Reply {
     /** Names with values, in this order; in version 2 a list of names and values by turns. */
     record Fields(LinkedHashMap<String, Reply> values) implements Reply {}
 
-    /** What a subscriber is told; in version 2 a list as any other. */
+    /** A message to a subscriber; in version 2 an ordinary list. */
     record Push(List<Reply> items) implements Reply {
         /** Copies the list. */
         public Push {

@@ -8,7 +8,11 @@ import java.util.List;
 final class ReplyWriter {
     private ReplyWriter() {}
 
-    /** @param version 2 or 3 */
+    /**
+     * Writes a reply to the buffer.
+     *
+     * @param version the protocol version: 2 or 3
+     */
     static void write(Reply reply, int version, ByteBuf to) {
         if (reply instanceof Reply.Simple simple) {
             line(to, '+', simple.text());

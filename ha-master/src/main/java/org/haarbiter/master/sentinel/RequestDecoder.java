@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 final class RequestDecoder extends ByteToMessageDecoder {
     private static final int WORDS_LIMIT = 64;
 
-    /** As it is sent. The longest have a user with its password, or some channels. */
+    /** The largest command, in bytes as it is sent. The longest commands have a user with its password, or some channels. */
     private static final int COMMAND_BYTES_LIMIT = 2_048;
 
-    /** From its first byte to its last: half a command mustn't stay in memory. */
+    /** The longest time from a command's first byte to its last: half a command must not stay in memory. */
     private static final int COMMAND_MILLIS = 5_000;
 
     private static final String OTHERS = "+-:$";
@@ -30,7 +30,7 @@ final class RequestDecoder extends ByteToMessageDecoder {
     private final Semaphore halves;
     private @Nullable ScheduledFuture<?> deadline;
 
-    /** {@code halves}: as many connections may have sent half a command; shared by all. */
+    /** Creates a decoder. {@code halves} limits how many connections may have sent half a command; all decoders share it. */
     RequestDecoder(Semaphore halves) {
         this.halves = halves;
     }
@@ -52,7 +52,7 @@ final class RequestDecoder extends ByteToMessageDecoder {
         }
     }
 
-    /** Null while it isn't whole. */
+    /** Reads the words of one command; null while the command is incomplete. */
     private static @Nullable List<String> command(ByteBuf in) {
         char first = (char) in.getByte(in.readerIndex());
         String line = line(in);

@@ -20,7 +20,10 @@ import org.jspecify.annotations.Nullable;
  * as the decision thread's last tick.
  */
 public final class SentinelGroups implements Conversation.Groups {
-    /** Clients ask for more than this only by CKQUORUM, which monitors do each few seconds. */
+    /**
+     * The interval at which the groups' readiness is judged. Clients ask for readiness only by CKQUORUM, which monitors send every few
+     * seconds.
+     */
     private static final long JUDGE_NANOS = 1_000_000_000;
 
     /** The channel that clients listen to for a new primary. */
@@ -34,17 +37,21 @@ public final class SentinelGroups implements Conversation.Groups {
     private volatile Map<String, String> missing = Map.of();
     private long judgedNanos = Long.MIN_VALUE / 2;
 
-    /** Where each group's clients were last known to write. Of the decision thread. */
+    /** The address at which each group's clients were last known to write. Confined to the decision thread. */
     private final TreeMap<String, Endpoint> open = new TreeMap<>();
 
-    /** @param events told the channel and the message of each event, by the decision thread */
+    /**
+     * Starts without any groups.
+     *
+     * @param events gets the channel and the message of each event, on the decision thread
+     */
     public SentinelGroups(long silenceNanos, Ticker ticker, BiConsumer<String, String> events) {
         this.silenceNanos = silenceNanos;
         this.ticker = ticker;
         this.events = events;
     }
 
-    /** The log went on, or a restart reads it again. */
+    /** Takes the new state, when the log has advanced or a restart reads it again. */
     public void applied(ClusterState after) {
         state = after;
         for (Group group : after.groups().values()) {
@@ -54,7 +61,7 @@ public final class SentinelGroups implements Conversation.Groups {
         }
     }
 
-    /** A client that is told before the new primary takes writes would be refused by it. */
+    /** Announces a new primary, but only once it takes writes. It would refuse a client that was told earlier. */
     private void tell(Group group) {
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Promoting) {
             return;
@@ -68,7 +75,7 @@ public final class SentinelGroups implements Conversation.Groups {
         }
     }
 
-    /** A moment has passed. */
+    /** Refreshes the members' heartbeats and the groups' readiness, at a tick of the loop. */
     public void tick(Arbiter arbiter, long nowNanos, long wallMillis) {
         TreeMap<String, SortedMap<String, Heard>> now = new TreeMap<>();
         boolean judges = nowNanos - judgedNanos >= JUDGE_NANOS;

@@ -46,23 +46,23 @@ public final class SentinelServer implements AutoCloseable {
     private static final int THREADS = 1;
     private static final int BACKLOG = 512;
 
-    /** More than a fleet's clients at one master; each costs some kilobytes. */
+    /** The most connections: more than a fleet's clients at one master. Each connection costs some kilobytes. */
     private static final int CONNECTIONS_LIMIT = 20_000;
 
     private static final int OF_ADDRESS_LIMIT = 5_000;
     private static final int PIPELINE_LIMIT = 128;
 
-    /** A client asks when it connects and when it has lost its primary. */
+    /** The largest burst of commands from one address. A client asks when it connects and when it has lost its primary. */
     private static final int COMMANDS_AT_ONCE = 2_000;
 
     private static final int COMMANDS_PER_SECOND = 1_000;
     private static final int PAUSE_MILLIS = 100;
     private static final int UNREAD_MILLIS = 10_000;
 
-    /** Nearly all commands come in one piece. */
+    /** The most connections that may have sent half a command. Nearly all commands come in one piece. */
     private static final int HALF_COMMANDS_LIMIT = 1_000;
 
-    /** Of all clients together: an answer about a thousand groups is some hundred kilobytes. */
+    /** The most unread bytes of all clients together. An answer about a thousand groups is some hundred kilobytes. */
     private static final int MOST_UNREAD_BYTES = 32 << 20;
 
     private final Endpoint bind;
@@ -77,17 +77,17 @@ public final class SentinelServer implements AutoCloseable {
 
     private final Semaphore halves = new Semaphore(HALF_COMMANDS_LIMIT);
 
-    /** Of the port's thread. */
+    /** The answers that clients haven't read yet. Confined to the port's thread. */
     private final Unread unreadAnswers = new Unread(MOST_UNREAD_BYTES);
 
-    /** Of an address, not of a connection: a new connection is easily had. */
+    /** The rate limit of commands. It counts per address, not per connection, since a new connection is easily had. */
     private final RequestRate rate = new RequestRate(COMMANDS_AT_ONCE, COMMANDS_PER_SECOND);
 
     /**
      * Doesn't bind yet.
      *
-     * @param groups what this master knows
-     * @param quorum see {@link CaughtUp}
+     * @param groups the Redis groups as this master knows them
+     * @param quorum asks the quorum; see {@link CaughtUp}
      */
     public SentinelServer(SentinelSettings settings, SentinelGroups groups, Supplier<CompletableFuture<Void>> quorum) {
         this.bind = settings.bind();
@@ -146,12 +146,12 @@ public final class SentinelServer implements AutoCloseable {
                         new Client(host, new Conversation(self, numbers.incrementAndGet(), groups)));
     }
 
-    /** What was refused, for metrics. */
+    /** The port's limits, with its refusals, for metrics. */
     public PortLimits limits() {
         return limits;
     }
 
-    /** Tells all who listen. Any thread. */
+    /** Sends an event to all its subscribers. Any thread. */
     public void publish(String eventChannel, String message) {
         for (Channel channel : clients) {
             Client client = channel.pipeline().get(Client.class);
@@ -211,7 +211,7 @@ public final class SentinelServer implements AutoCloseable {
             proceed(context);
         }
 
-        /** One after another: a client tells answers apart by their order. */
+        /** Answers the waiting requests one after another, since a client tells answers apart by their order. */
         private void proceed(ChannelHandlerContext context) {
             while (!busy && !waiting.isEmpty()) {
                 List<String> request = waiting.remove();
@@ -242,7 +242,7 @@ public final class SentinelServer implements AutoCloseable {
             }
         }
 
-        /** Who doesn't read its answers is asked for no more questions, and is closed after a while. */
+        /** Stops reading from a client that doesn't read its answers, and closes its connection after a while. */
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
             boolean writable = context.channel().isWritable();

@@ -13,12 +13,12 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where masters answer clients of Redis Sentinel.
+ * The settings for answering clients of Redis Sentinel.
  *
  * @param cluster the arbiter's identity
  * @param name this master's name
- * @param masters where each master answers, by name, this one among them
- * @param credentials what clients must know; null for nothing
+ * @param masters the address at which each master answers, by name, including this master
+ * @param credentials the credentials that clients must give; null for none
  */
 public record SentinelSettings(
         String cluster,
@@ -26,7 +26,7 @@ public record SentinelSettings(
         SortedMap<String, Endpoint> masters,
         @Nullable Credentials credentials) {
 
-    /** Refuses one that doesn't answer itself. */
+    /** Refuses settings in which this master has no address. */
     public SentinelSettings {
         if (!masters.containsKey(name)) {
             throw new IllegalArgumentException(
@@ -54,7 +54,7 @@ public record SentinelSettings(
         return new Conversation.Self(id(name), others, ids, credentials);
     }
 
-    /** 40 hexadecimal digits, as clients expect of a run ID; the same after a restart. */
+    /** A master's run ID: 40 hexadecimal digits, as clients expect. It stays the same after a restart. */
     private String id(String master) {
         try {
             byte[] hash = MessageDigest.getInstance("SHA-1")

@@ -6,23 +6,27 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * What clients of the port haven't read yet, in memory. Anybody may ask for much and read nothing: when it is too much, who hasn't read for
- * the longest time is closed. One thread, that of the port.
+ * The answers in memory that the port's clients haven't read yet. Anybody may ask for much and read nothing. So above the limit, the
+ * client that hasn't read for the longest time is closed. Confined to the port's thread.
  */
 final class Unread {
     private final long most;
 
-    /** Bytes of each client, the one that has kept some for longest first. */
+    /** The unread bytes of each client. The client that has had unread bytes for longest comes first. */
     private final Map<Channel, Long> clients = new LinkedHashMap<>();
 
     private long all;
 
-    /** @param most bytes of all clients together */
+    /**
+     * Starts without unread answers.
+     *
+     * @param most the limit of unread bytes for all clients together
+     */
     Unread(long most) {
         this.most = most;
     }
 
-    /** An answer was given to the network, which may take it at once or never. */
+    /** Counts an answer that was given to the network, which may take it at once or never. */
     void add(Channel client, int bytes, ChannelFuture sent) {
         if (sent.isDone()) {
             return;

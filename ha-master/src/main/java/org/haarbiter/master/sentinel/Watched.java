@@ -12,14 +12,14 @@ import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.ServerState;
 
 /**
- * A Redis group as Sentinel's clients know one.
+ * A Redis group as Sentinel's clients see it.
  *
- * @param name the group's
- * @param epoch its fencing number
- * @param primary where writes are taken, or will be in a moment: from the choice of a candidate on, that one
- * @param down nobody takes writes, and no successor is chosen yet
+ * @param name the group's name
+ * @param epoch the group's fencing number
+ * @param primary the address that takes writes, or will in a moment: the candidate's, once a candidate is chosen
+ * @param down true if no member takes writes, and no successor is chosen yet
  * @param replicas all other members
- * @param missing why the loss of its primary couldn't be borne now; empty where it could
+ * @param missing why the group couldn't survive the loss of its primary now; empty if it could
  */
 record Watched(String name, long epoch, Endpoint primary, boolean down, List<Replica> replicas, String missing) {
     /** Copies the list. */
@@ -30,17 +30,21 @@ record Watched(String name, long epoch, Endpoint primary, boolean down, List<Rep
     /**
      * A member that isn't the primary.
      *
-     * @param down clients shouldn't read from it: it is away, silent, or doesn't run
-     * @param linked it receives from the primary
+     * @param down true if clients shouldn't read from the member: it is away, silent, or doesn't run
+     * @param linked true if the member receives from the primary
      */
     record Replica(Endpoint address, boolean down, boolean linked, int priority) {}
 
-    /** Whether clients of Sentinel may ask for it. */
+    /** True if clients of Sentinel may ask for this group. */
     static boolean watches(Group group) {
         return group.positionKind() == PositionKind.REPLICATION_OFFSET;
     }
 
-    /** @param heard what was last heard of each member */
+    /**
+     * The given group as Sentinel's clients see it.
+     *
+     * @param heard the last heartbeat of each member
+     */
     static Watched of(Group group, SortedMap<String, Heard> heard, String missing, long silenceNanos, long nowNanos) {
         Endpoint primary = group.primaryMember().address();
         List<Member> following = group.followers();

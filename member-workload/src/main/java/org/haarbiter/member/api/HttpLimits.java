@@ -2,7 +2,7 @@ package org.haarbiter.member.api;
 
 import java.util.Map;
 
-/** What the JDK's HTTP server is told about slow clients. */
+/** The limits that the JDK's HTTP server puts on slow clients. */
 public final class HttpLimits {
     private static final Map<String, String> WANTED = Map.of(
             // Seconds: a client that trickles its request would hold one of the few threads for ever.
@@ -18,9 +18,10 @@ public final class HttpLimits {
     private HttpLimits() {}
 
     /**
-     * To be called before the process's first server is made: they are read once, and there is no other way to tell it.
+     * Sets the limits. Call it before the process's first server is made: the JDK reads them once, and offers no other way to set
+     * them.
      *
-     * @param connections that may be open at once; those beyond are closed as they come
+     * @param connections the most connections open at once; further connections are closed as they come
      */
     public static void set(int connections) {
         WANTED.forEach(HttpLimits::unlessGiven);

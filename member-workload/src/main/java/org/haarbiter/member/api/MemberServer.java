@@ -51,13 +51,13 @@ import org.slf4j.LoggerFactory;
 /** Takes requests over HTTP. docs/member.md has the calls. */
 public final class MemberServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemberServer.class);
-    /** Enough for one group that is slow, those that are away, and all others: see {@link Shards}. */
+    /** The number of request threads: enough for one slow group, the groups that are away, and all others. See {@link Shards}. */
     private static final int THREADS = 300;
 
     private static final int WAITING = 2_000;
     private static final int CONNECTIONS = 10_000;
 
-    /** Clients that come at once: those that the system can't keep until they are taken begin again after a second. */
+    /** The backlog for clients that connect at once. A client that the system can't queue retries after a second. */
     private static final int BACKLOG = 2_000;
 
     private static final int MOST_FOUND = 200;
@@ -81,10 +81,10 @@ public final class MemberServer implements AutoCloseable {
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
 
     /**
-     * What a caller is told.
+     * The answer to a caller.
      *
      * @param body JSON
-     * @param source where it was read: {@code shard}, {@code cache}, {@code replica} or {@code search}
+     * @param source where the data was read: {@code shard}, {@code cache}, {@code replica} or {@code search}
      */
     private record Said(int status, String body, String source) {}
 
@@ -99,7 +99,7 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    /** The same answer reads the same each time, whatever order a map has. */
+    /** The JSON mapper. It sorts map keys, so that the same answer reads the same each time. */
     private final ObjectMapper json = JsonMapper.builder()
             .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
             .build();
@@ -124,7 +124,7 @@ public final class MemberServer implements AutoCloseable {
             new ArrayBlockingQueue<>(WAITING),
             task -> Threads.daemon("member", task));
 
-    /** Listens at once. */
+    /** Creates the server, which listens at once. */
     public MemberServer(MemberSettings settings, Shards shards, Bindings bindings, Copies copies, Upkeep upkeep)
             throws IOException {
         HttpLimits.set(CONNECTIONS);
@@ -146,7 +146,7 @@ public final class MemberServer implements AutoCloseable {
         server.start();
     }
 
-    /** Where it listens. */
+    /** The address at which the server listens. */
     public Endpoint address() {
         return settings.listen();
     }
@@ -272,7 +272,7 @@ public final class MemberServer implements AutoCloseable {
         return token;
     }
 
-    /** So that a client sees its own write, whatever a cache has. */
+    /** The least version that the client demands, so that it sees its own write whatever a cache has. */
     private static long leastVersion(HttpExchange exchange) throws Refused {
         String version = exchange.getRequestHeaders().getFirst("Min-Version");
         if (version == null) {
@@ -315,7 +315,7 @@ public final class MemberServer implements AutoCloseable {
         return new Account(platform, decoded);
     }
 
-    /** Its number follows from the token, so that asking again makes no second member. */
+    /** Creates a member. Its number follows from the token, so that a repeated request makes no second member. */
     private Said create(String token) throws ShardException {
         try {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8));
@@ -333,7 +333,10 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    /** From the first that has it: the near cache, a near replica, the shard's primary. Search answers while the whole group is away. */
+    /**
+     * Reads a member from the first source that has it: the near cache, a near replica, the shard's primary. Search answers while the
+     * whole group is away.
+     */
     private Said member(String caller, long id, long leastVersion) throws Refused, ShardException {
         String name = Long.toString(id);
         Entry kept = copies.near(name);
@@ -373,7 +376,7 @@ public final class MemberServer implements AutoCloseable {
         return new Said(200, entry.body(), SHARD);
     }
 
-    /** No cache takes it: it may be older than what that one had. */
+    /** Reads a member from a replica. The result isn't cached: it may be older than the version that the cache had. */
     private @Nullable Said replicated(long member, long leastVersion) {
         try {
             Member found = shards.replicated(member);
@@ -445,7 +448,7 @@ public final class MemberServer implements AutoCloseable {
         threads.shutdownNow();
     }
 
-    /** For {@link Bindings}: {@link Upkeep} finds what is left. */
+    /** Logs an unfinished request for {@link Bindings}; {@link Upkeep} finds the remaining work. */
     public static void unfinished(Account account, @Nullable ShardException e) {
         LOG.info("{} is decided, and written down everywhere later", account, e);
     }

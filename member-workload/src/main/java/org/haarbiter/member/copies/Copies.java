@@ -18,7 +18,7 @@ public final class Copies implements AutoCloseable {
     private final Map<String, RedisCache> caches = new TreeMap<>();
     private final @Nullable RedisCache near;
 
-    /** Connects to nobody yet. */
+    /** Creates the copies; opens no connection yet. */
     public Copies(MemberSettings settings) {
         settings.caches()
                 .forEach((centre, cache) -> caches.put(MemberSettings.cacheName(centre), new RedisCache(cache)));
@@ -32,17 +32,17 @@ public final class Copies implements AutoCloseable {
         near = caches.get(MemberSettings.cacheName(settings.centre()));
     }
 
-    /** All of them, by the names that people see. */
+    /** All copies, by the names that people see. */
     public Map<String, Copy> all() {
         return Collections.unmodifiableMap(byName);
     }
 
-    /** The caches among them. */
+    /** The copies that are caches. */
     public Map<String, RedisCache> caches() {
         return Collections.unmodifiableMap(caches);
     }
 
-    /** What the near cache has of a member; null where it has nothing, or gives no answer. */
+    /** The near cache's entry for a member; null if the cache has none, or gives no answer. */
     public @Nullable Entry near(String member) {
         try {
             return near == null ? null : near.get(member);
@@ -52,14 +52,14 @@ public final class Copies implements AutoCloseable {
         }
     }
 
-    /** Keeps these in the near cache, if it gives an answer. */
+    /** Puts these members into the near cache, if it answers. */
     public void fillNear(List<Entry> members) {
         if (near != null) {
             offer(near, members);
         }
     }
 
-    /** Puts members where they belong at once, if it gives an answer; who must be sure looks again later. */
+    /** Puts members into the outlet at once, if it answers. A caller that must be sure checks again later. */
     public static void offer(Outlet outlet, Collection<Entry> members) {
         try {
             outlet.put(members);

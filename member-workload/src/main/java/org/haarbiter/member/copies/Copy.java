@@ -4,26 +4,26 @@ import java.util.Collection;
 import java.util.Map;
 
 /**
- * Has members besides the shards. It also keeps how far it has read the stream: so this is never newer than its contents, also after a failover
- * that has lost some of them. For any thread.
+ * A store of members besides the shards. It also keeps its own position in the stream. So the position is never newer than the
+ * contents, even after a failover that lost some of them. For any thread.
  */
 public interface Copy extends Outlet, AutoCloseable {
     /**
-     * How far a copy is in one part of the stream.
+     * A copy's progress in one part of the stream.
      *
-     * @param position the number of the newest message that it holds with all before; 0 for none
-     * @param end that of the newest in the queue when it was asked
-     * @param millis the wall clock before it was asked
+     * @param position the number of the newest message that the copy holds together with all earlier ones; 0 for none
+     * @param end the number of the newest message in the queue when the queue was asked
+     * @param millis the wall clock before the queue was asked
      */
     record Progress(long position, long end, long millis) {}
 
-    /** What it has of these members; without those that it hasn't. */
+    /** The copy's entries for these members; members that it lacks are left out. */
     Map<String, Entry> entries(Collection<String> members) throws CopyException;
 
-    /** Its position in each of these parts; without those that it has never read. */
+    /** The copy's position in each of these parts; parts that it has never read are left out. */
     Map<String, Long> positions(Collection<String> parts) throws CopyException;
 
-    /** Keeps how far it is; what is put there by somebody who is further stays. */
+    /** Stores the copy's progress. Further progress that another writer has stored stays. */
     void confirm(Map<String, Progress> parts) throws CopyException;
 
     @Override

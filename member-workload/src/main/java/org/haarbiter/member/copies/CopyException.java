@@ -4,12 +4,12 @@ package org.haarbiter.member.copies;
 public final class CopyException extends Exception {
     private static final long serialVersionUID = 1;
 
-    /** Says who gave no answer, and why. */
+    /** Creates the exception with a message that names the silent party, and with the cause. */
     public CopyException(String message, Throwable cause) {
         super(message, cause);
     }
 
-    /** Says who gave no answer. */
+    /** Creates the exception with a message that names the silent party. */
     public CopyException(String message) {
         super(message);
     }

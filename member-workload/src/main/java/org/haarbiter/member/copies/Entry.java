@@ -6,16 +6,17 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import org.haarbiter.member.core.Member;
 
 /**
- * A member as copies keep it, and as the stream carries it: the whole of it, so that one that comes twice, late or never before the next does no harm.
+ * A member as copies keep it, and as the stream carries it. An entry holds the whole member. So it does no harm if an entry comes
+ * twice, late, or not at all before the next.
  *
  * @param id the member's number
- * @param version of two entries the one with the greater version is newer
+ * @param version the member's version; of two entries, the one with the greater version is newer
  * @param body JSON, as the service answers it
  */
 public record Entry(String id, long version, String body) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** What is to be kept of a member. */
+    /** The entry for a member. */
     public static Entry of(Member member) {
         String id = Long.toString(member.id());
         ObjectNode body = JSON.createObjectNode().put("member", id);

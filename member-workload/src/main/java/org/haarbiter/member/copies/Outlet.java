@@ -3,14 +3,14 @@ package org.haarbiter.member.copies;
 import java.util.Collection;
 import java.util.Map;
 
-/** Takes members that have changed: a copy of them, or the stream that leads to the copies. For any thread. */
+/** A receiver of changed members: a copy, or the stream that leads to the copies. For any thread. */
 public interface Outlet {
-    /** Whether it is to have every member; one that isn't needs only newer versions of those that it has. */
+    /** Whether the outlet must have every member. Otherwise it needs only newer versions of the members that it has. */
     boolean complete();
 
-    /** Takes members, of which it may have newer versions already: those stay. */
+    /** Stores members. If the outlet already has a newer version of a member, that version stays. */
     void put(Collection<Entry> members) throws CopyException;
 
-    /** The versions that it has of these members; without those that it hasn't. */
+    /** The outlet's versions of these members; members that it lacks are left out. */
     Map<String, Long> versions(Collection<String> members) throws CopyException;
 }

@@ -21,8 +21,8 @@ import redis.clients.jedis.Response;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * One centre's Redis, wherever its primary is. Each entry has the member's version, and one script is the only way in: it takes nothing that is
- * older than what is there. So it is of no account who writes, how late, and how often. For any thread.
+ * One centre's Redis, wherever its primary is. Each entry has the member's version. All entries are written by one script, which
+ * refuses versions older than the stored one. So it doesn't matter who writes, how late, and how often. For any thread.
  */
 public final class RedisCache implements Copy {
     private static final String PUT = """
@@ -36,22 +36,22 @@ public final class RedisCache implements Copy {
     private static final int ANSWER_MILLIS = 100;
     private static final int CONNECTIONS = 16;
 
-    /** A cache that hangs costs a request this answer's time only once in a while. */
+    /** The pause after a failed call. So a cache that hangs costs a request its timeout only once in a while. */
     private static final long REST_NANOS = 500_000_000;
 
-    /** Longer than it takes to find all Sentinel ports silent. */
+    /** The pause after a failed attempt to connect: longer than it takes to find all Sentinel ports silent. */
     private static final long CONNECT_REST_NANOS = 5_000_000_000L;
 
     private final MemberSettings.Cache settings;
     private @Nullable RedisSentinelClient client;
     private volatile long restUntilNanos = System.nanoTime();
 
-    /** Connects to nobody yet. */
+    /** Creates the cache; opens no connection yet. */
     RedisCache(MemberSettings.Cache settings) {
         this.settings = settings;
     }
 
-    /** Whoever has waited here for another one's attempt doesn't make the same. */
+    /** The client, connected on first use. A thread that waited here for another thread's attempt doesn't repeat it. */
     private synchronized RedisSentinelClient client() throws CopyException {
         RedisSentinelClient open = client;
         if (open == null) {
@@ -107,7 +107,7 @@ public final class RedisCache implements Copy {
         return "read:" + part;
     }
 
-    /** What it has of a member; null where it has nothing. */
+    /** The cache's entry for a member; null if it has none. */
     @Nullable
     Entry get(String member) throws CopyException {
         return entry(member, ask(redis -> redis.hmget(key(member), "v", "d")));
@@ -122,7 +122,7 @@ public final class RedisCache implements Copy {
         return each(members, (all, member) -> all.hmget(key(member), "v", "d"), RedisCache::entry);
     }
 
-    /** It has what somebody has read, for an hour. */
+    /** Always false: the cache holds only members that somebody has read, for an hour. */
     @Override
     public boolean complete() {
         return false;
@@ -173,12 +173,12 @@ public final class RedisCache implements Copy {
     }
 
     private interface Reading<A, T> {
-        /** Null for what isn't there. */
+        /** Converts an answer to a value; null if the value isn't there. */
         @Nullable
         T of(String name, A answer);
     }
 
-    /** One value for each of these, asked for in one go; without those that aren't there. */
+    /** Fetches one value for each name, in one pipeline; missing values are left out. */
     private <A, T> Map<String, T> each(
             Collection<String> names, BiFunction<Pipeline, String, Response<A>> question, Reading<A, T> reading)
             throws CopyException {
@@ -199,7 +199,7 @@ public final class RedisCache implements Copy {
         });
     }
 
-    /** Where its primary is; another one may lack what was written last. */
+    /** The address of the cache's primary. A new primary may lack the last writes. */
     public String primary() throws CopyException {
         return ask(redis -> String.valueOf(redis.getCurrentMaster()));
     }

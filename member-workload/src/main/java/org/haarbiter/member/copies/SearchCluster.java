@@ -19,11 +19,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One Elasticsearch or OpenSearch cluster. Documents have the version of what they are made of, and the cluster refuses older ones. How far it is
- * in the stream stands where the arbiter's agents look for it ({@code docs/elasticsearch.md}). For any thread.
+ * One Elasticsearch or OpenSearch cluster. A document has the version of its source, and the cluster refuses older versions. The
+ * cluster's position in the stream is stored where the arbiter's agents look for it ({@code docs/elasticsearch.md}). For any
+ * thread.
  */
 public final class SearchCluster implements Copy {
-    /** Where agents look, if their settings don't say otherwise. */
+    /** The index in which agents look for checkpoints, unless their settings say otherwise. */
     private static final String CHECKPOINTS = "ha-checkpoint";
 
     private static final Logger LOG = LoggerFactory.getLogger(SearchCluster.class);
@@ -34,7 +35,7 @@ public final class SearchCluster implements Copy {
     /** Errors of the document itself. A closed index, or an alias that takes no writes, answers with the same status. */
     private static final Set<String> UNREADABLE = Set.of("document_parsing_exception", "mapper_parsing_exception");
 
-    /** How a request is refused of which one document has no body, or too long a key. */
+    /** The error text for a request in which one document has no body, or too long a key. */
     private static final String INVALID = "Validation Failed";
 
     private static final long ANSWER_NANOS = 3_000_000_000L;
@@ -45,7 +46,7 @@ public final class SearchCluster implements Copy {
     private static final int BAD_DOCUMENT = 400;
     private static final int SERVERS_FAULT = 500;
 
-    /** A cluster that hangs costs who asks this answer's time only once in a while. */
+    /** The pause after a failed call. So a cluster that hangs costs a caller its timeout only once in a while. */
     private static final long REST_NANOS = 1_000_000_000;
 
     private final String index;
@@ -55,9 +56,10 @@ public final class SearchCluster implements Copy {
     private volatile long restUntilNanos = System.nanoTime();
 
     /**
-     * Connects to nobody yet.
+     * Creates the cluster's client; opens no connection yet.
      *
-     * @param index that takes the documents, or an alias of it that stays open when the arbiter closes the cluster to clients
+     * @param index the index that takes the documents, or an alias of it that stays open when the arbiter closes the cluster to
+     *     clients
      */
     public SearchCluster(String index, MemberSettings.Cluster settings) {
         this.index = index;
@@ -65,7 +67,7 @@ public final class SearchCluster implements Copy {
         this.rest = rest(settings);
     }
 
-    /** How nodes of such a cluster are spoken to. */
+    /** A REST client for the nodes of such a cluster. */
     public static Rest rest(MemberSettings.Cluster settings) {
         Credentials credentials = settings.credentials();
         return new Rest(
@@ -172,7 +174,11 @@ public final class SearchCluster implements Copy {
         }
     }
 
-    /** @param fields those that are wanted of each; empty for all */
+    /**
+     * Fetches documents by their ids.
+     *
+     * @param fields the wanted fields of each document; empty for all
+     */
     private <T> Map<String, T> documents(String of, Collection<String> ids, String fields, Function<JsonNode, T> read)
             throws CopyException {
         ObjectNode query = JSON.createObjectNode();
@@ -245,11 +251,11 @@ public final class SearchCluster implements Copy {
     }
 
     /**
-     * Makes the index and that of the checkpoints where they are missing.
+     * Creates the members' index and the checkpoints' index if they are missing.
      *
-     * @param alias by which clients would write; closed, so that the arbiter can open one cluster
-     * @param shards of the index, 1 or more
-     * @param shardsOfANode how many of these and their replicas one node may have; -1 for any number
+     * @param alias the alias by which clients would write; closed, so that the arbiter can open one cluster
+     * @param shards the number of shards of the index, 1 or more
+     * @param shardsOfANode the most shards and replica shards on one node; -1 for any number
      */
     public void create(String alias, int shards, int shardsOfANode) throws CopyException {
         make(index, """

@@ -13,7 +13,7 @@ public record Account(String platform, String name) {
     private static final Pattern PLATFORM = Pattern.compile("[a-z0-9][a-z0-9-]{0,19}");
     private static final Pattern NAME = Pattern.compile("[^\\s\\p{Cntrl}/]{1,100}");
 
-    /** What is wrong with these two, for whoever sent them; null where nothing is. */
+    /** The mistake in the platform or the name, as a sentence for the sender; null if there is none. */
     public static @Nullable String problem(String platform, String name) {
         return !PLATFORM.matcher(platform).matches()
                 ? "platform: '" + platform + "' (must be 1 to 20 lower-case letters, digits or '-')"
@@ -22,7 +22,7 @@ public record Account(String platform, String name) {
                         : null;
     }
 
-    /** By which its shard is found. */
+    /** The key by which the account's shard is found. */
     String key() {
         return platform + ":" + name;
     }

@@ -4,20 +4,20 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Binds accounts to members, so that no account ever has two, whatever dies in between. The account's shard has a row that reserves it; the
- * member's shard decides, in one transaction that uses up the request's token. A reservation whose request has died is taken back only after
- * its token was voided in the member's shard: so a late decision finds that it is over.
+ * Binds accounts to members, so that no account ever has two members, whatever dies in between. A row in the account's shard
+ * reserves the account. The member's shard decides, in one transaction that uses up the request's token. The reservation of a dead
+ * request is taken back only after its token was voided in the member's shard. So a late decision finds the token void.
  *
  * <p>Each call may be repeated with the same token, after any failure. For any thread.
  */
 public final class Bindings {
-    /** What became of a request. */
+    /** The result of a request. */
     public enum Result {
         /** The account is the member's. */
         BOUND,
-        /** It isn't, or not any more. */
+        /** The account isn't the member's, or not any more. */
         FREE,
-        /** Another member has it, or a request for it is under way. */
+        /** Another member has the account, or a request for it is under way. */
         HELD,
         /** The member has another account of the platform. */
         PLATFORM_TAKEN,
@@ -30,34 +30,34 @@ public final class Bindings {
     /**
      * An answer.
      *
-     * @param version of the member, which grows with each change; 0 where nothing was changed
+     * @param version the member's version, which grows with each change; 0 if nothing was changed
      */
     public record Answer(Result result, long version) {}
 
-    /** What became of a token in the member's shard. */
+    /** The state of a token in the member's shard. */
     public enum Outcome {
-        /** The account was bound by it, and still is. */
+        /** The token bound the account, which is still bound. */
         BOUND,
-        /** It is used up. */
+        /** The token is used up. */
         OVER
     }
 
-    /** Who has an account, or has reserved it. */
+    /** The member that has an account, or has reserved it. */
     public record Owner(long member, String token, boolean settled) {}
 
     /**
-     * What became of an account that was to be taken from a member.
+     * The result of taking an account from a member.
      *
-     * @param token by which the account's shard may still know the member; null where it has heard of the end
+     * @param token the token by which the account's shard may still know the member; null if that shard has heard of the unbinding
      */
     public record Unbound(Answer answer, @Nullable String token) {}
 
-    /** One transaction of one shard each. */
+    /** The steps of a request; each is one transaction of one shard. */
     public interface Steps {
-        /** Account's shard: reserves it where nobody has; returns whoever has it now. */
+        /** Account's shard: reserves the account if nobody has it; returns its present owner. */
         Owner reserve(Account account, long member, String token) throws ShardException;
 
-        /** Account's shard: who has it; null for nobody. */
+        /** Account's shard: the account's owner; null if there is none. */
         @Nullable
         Owner owner(Account account) throws ShardException;
 
@@ -67,20 +67,21 @@ public final class Bindings {
         /** Account's shard: this member's row of this token goes. */
         void release(Account account, long member, String token) throws ShardException;
 
-        /** Member's shard: binds it, and uses up the token; finds itself done where the token has bound it before. */
+        /** Member's shard: binds the account, and uses up the token. If the token has bound the account before, that counts as done. */
         Answer bind(long member, Account account, String token) throws ShardException;
 
         /**
-         * Member's shard: the account is the member's no more, the token that bound it is over, and the account's shard is to hear of it.
+         * Member's shard: takes the account from the member, ends the token that bound it, and notes that the account's shard must be
+         * told.
          *
-         * @param key of this request: once it is used up, it takes nothing away that was bound since
+         * @param key the key of this request; once it is used up, a repetition doesn't remove a later binding
          */
         Unbound unbind(long member, Account account, String key) throws ShardException;
 
-        /** Member's shard: the account's shard has heard that this token is over. The member is a former one of the account. */
+        /** Member's shard: notes that the account's shard knows this token is over. The member becomes a former member of the account. */
         void heard(long member, Account account, String token) throws ShardException;
 
-        /** Member's shard: whether this token has bound the account; one that wasn't used is void from now on. */
+        /** Member's shard: tells whether this token has bound the account. An unused token is void from now on. */
         Outcome close(long member, Account account, String token) throws ShardException;
 
         /** Member's shard: {@link Result#BOUND} or {@link Result#FREE}. */
@@ -90,7 +91,11 @@ public final class Bindings {
     private final Steps steps;
     private final BiConsumer<Account, ShardException> unfinished;
 
-    /** @param unfinished hears of what was decided and couldn't be written down everywhere; {@link #settle} does that later */
+    /**
+     * Creates the bindings over these steps.
+     *
+     * @param unfinished is told of decisions that couldn't be written to every shard; {@link #settle} does that later
+     */
     public Bindings(Steps steps, BiConsumer<Account, ShardException> unfinished) {
         this.steps = steps;
         this.unfinished = unfinished;
@@ -125,7 +130,7 @@ public final class Bindings {
         return answer;
     }
 
-    /** Takes an account from a member; does nothing where it has it no more, or this key has done so before. */
+    /** Takes an account from a member. Does nothing if the member no longer has the account, or if this key has taken it before. */
     public Answer unbind(long member, Account account, String key) throws ShardException {
         Unbound unbound = steps.unbind(member, account, key);
         if (unbound.token() != null) {
@@ -144,13 +149,13 @@ public final class Bindings {
         steps.heard(member, account, token);
     }
 
-    /** Who has an account; null for nobody. */
+    /** The member that has an account; null if there is none. */
     public @Nullable Long member(Account account) throws ShardException {
         Owner owner = steps.owner(account);
         return owner != null && steps.look(owner.member(), account).result() == Result.BOUND ? owner.member() : null;
     }
 
-    /** Ends whatever was begun with an account, by what the member's shard says of it. A request that is under way finds itself void. */
+    /** Ends any unfinished request for an account, as the member's shard decides. A request that is under way finds its token void. */
     public void settle(Account account) throws ShardException {
         Owner owner = steps.owner(account);
         if (owner == null) {

@@ -3,7 +3,7 @@ package org.haarbiter.member.core;
 import java.util.List;
 
 /**
- * A member with what is bound to it.
+ * A member with its bound accounts.
  *
  * @param version grows by one with each change, so that two copies can be told apart: the one with the greater version is newer
  */

@@ -10,9 +10,9 @@ public final class ShardException extends Exception {
     private final boolean unknown;
 
     /**
-     * For one group.
+     * Creates the exception for one group.
      *
-     * @param unknown whether what was asked may have been done all the same
+     * @param unknown whether the request may have been carried out all the same
      */
     public ShardException(String group, boolean unknown, String message, @Nullable Throwable cause) {
         super(message, cause);
@@ -20,12 +20,12 @@ public final class ShardException extends Exception {
         this.unknown = unknown;
     }
 
-    /** Whose server it was. */
+    /** The group whose server gave no answer. */
     public String group() {
         return group;
     }
 
-    /** Whether it may have been done all the same: only the same question, with the same token, tells. */
+    /** Whether the request may have been carried out all the same. Only repeating it with the same token tells. */
     public boolean unknown() {
         return unknown;
     }

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.zip.CRC32;
 
 /**
- * Where each key lives. Keys are spread over {@value #BUCKETS} buckets, and that never changes; which shard has a bucket is a matter of the
- * settings. Immutable; for any thread.
+ * Maps each key to its shard. Keys are spread over {@value #BUCKETS} buckets, and that never changes; the settings assign the
+ * buckets to shards. Immutable; for any thread.
  */
 public final class ShardMap {
-    /** However many shards there are. */
+    /** The number of buckets, however many shards there are. */
     public static final int BUCKETS = 4_096;
 
     private final Shard[] byBucket;
@@ -23,19 +23,19 @@ public final class ShardMap {
         this.byBucket = byBucket.toArray(new Shard[0]);
     }
 
-    /** Always the same for the same key. */
+    /** The bucket of a key; always the same for the same key. */
     static int bucket(String key) {
         CRC32 sum = new CRC32();
         sum.update(key.getBytes(StandardCharsets.UTF_8));
         return (int) (sum.getValue() & (BUCKETS - 1));
     }
 
-    /** Where a member is, and who decides what is bound to it. */
+    /** The shard that holds a member, and decides which accounts are bound to it. */
     public Shard ofMember(long member) {
         return byBucket[bucket(Long.toString(member))];
     }
 
-    /** Where it stands which member has the account. */
+    /** The shard that records which member has the account. */
     public Shard ofAccount(Account account) {
         return byBucket[bucket(account.key())];
     }
@@ -46,7 +46,7 @@ public final class ShardMap {
         return "buckets " + all.indexOf(shard) + "-" + all.lastIndexOf(shard);
     }
 
-    /** Each once, in the order of the buckets. */
+    /** All shards, each once, in the order of the buckets. */
     public List<Shard> shards() {
         return Arrays.stream(byBucket).distinct().toList();
     }

@@ -1,4 +1,4 @@
-/** What the service decides, without IO, threads or clocks. */
+/** The service's decisions, without IO, threads or clocks. */
 @NullMarked
 package org.haarbiter.member.core;
 

@@ -16,16 +16,19 @@ import org.haarbiter.member.MemberSettings;
 import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
 
-/** How often may be asked: in all, by each caller, and for one member or account. There is one in a process. For any thread. */
+/** The rate limits: in total, for each caller, and for one member or account. A process has one instance. For any thread. */
 public final class Limits {
     private static final String ALL = "all";
     private static final String CALLER = "caller";
     private static final String ONE = "one";
 
-    /** The library keeps thousands of subjects, which anybody may choose. A longer one is refused later, as no member or account. */
+    /**
+     * The length to which a subject is cut. The library keeps thousands of subjects, which anybody may choose. A longer subject is
+     * refused later, since it is no member or account.
+     */
     private static final int LONGEST_SUBJECT = 1_000;
 
-    /** Whoever isn't in the settings. */
+    /** The name for all callers that aren't in the settings. */
     private static final String OTHERS = "-";
 
     static {
@@ -37,7 +40,7 @@ public final class Limits {
     private final MemberSettings.Limits limits;
     private final Set<String> named;
 
-    /** In force from now on. */
+    /** Puts the settings' limits in force from now on. */
     public Limits(MemberSettings settings) {
         this.limits = settings.limits();
         this.named = settings.callers().keySet();
@@ -59,8 +62,8 @@ public final class Limits {
     /**
      * Counts a request.
      *
-     * @param subject the member or account that it is about; empty for none
-     * @return which limit it is beyond, as a sentence; null where it may go on
+     * @param subject the member or account that the request is about; empty for none
+     * @return the limit that the request exceeds, as a sentence; null if it may go on
      */
     public @Nullable String beyond(String caller, String subject) {
         // The library keeps figures for each name that it hears, for ever.

@@ -25,32 +25,32 @@ import org.haarbiter.member.store.Shards.Version;
 import org.haarbiter.settings.Section;
 import org.jspecify.annotations.Nullable;
 
-/** Compares what members have with who has each account, over all shards. */
+/** Compares the members' accounts with the accounts' owners, over all shards. */
 public final class Audit {
     private static final int PAGE = 1_000;
 
-    /** With their accounts: so many fit into one answer of a search cluster. */
+    /** The number of members that are read at once with their accounts: so many fit into one answer of a search cluster. */
     private static final int WHOLE_MEMBERS = 200;
 
-    /** Between two looks: by then a request has ended, or the service has ended what it had begun. */
+    /** The time between two checks. By then a request has ended, or the service has finished the work that the request began. */
     public static final int SECOND_LOOK_SECONDS = 15;
 
-    /** Accounts in memory, of all shards together. */
+    /** The most accounts in memory, of all shards together. */
     private static final int WAITING = 50_000;
 
-    /** Who finds more ends there: once these are mended, the next audit finds the rest. */
+    /** The most findings of one audit, which ends there. Once these are mended, the next audit finds the rest. */
     public static final int MOST = 10_000;
 
-    /** What can be wrong. */
+    /** The kinds of faults. */
     public enum Kind {
-        /** Another member has it by the account's own shard: two may believe that it is theirs. */
+        /** The account's shard names another member as the owner: two members may believe that the account is theirs. */
         HELD_BY_TWO,
-        /** The account's shard knows of nobody: it could be given away. */
+        /** The account's shard knows no owner: the account could be given away. */
         WITHOUT_OWNER,
         /** The account is kept for a member who doesn't have it. */
         FOR_NOBODY;
 
-        /** As people read it. */
+        /** The kind's name, as people read it. */
         public String word() {
             return Section.kebab(this);
         }
@@ -60,9 +60,10 @@ public final class Audit {
     public record Finding(Kind kind, Account account, long member) {}
 
     /**
-     * A copy has a member at another version than its shard, or with other accounts. A request that is under way looks the same for a moment.
+     * A member whose version or accounts in a copy differ from those in its shard. A request that is under way looks the same for a
+     * moment.
      *
-     * @param kept 0 where it lacks the member
+     * @param kept the copy's version of the member; 0 if the copy lacks the member
      */
     public record Stale(String copy, long member, long version, long kept) {}
 
@@ -71,7 +72,7 @@ public final class Audit {
     private final Bindings bindings;
     private final Copies copies;
 
-    /** Looks at these shards and copies. */
+    /** Creates an audit of these shards and copies. */
     public Audit(MemberSettings settings, Shards shards, Bindings bindings, Copies copies) {
         this.settings = settings;
         this.shards = shards;
@@ -81,18 +82,18 @@ public final class Audit {
 
     /** Hears of stale members, of which there may be very many. */
     public interface Finder {
-        /** Is told of one; returns whether it wants to hear of more. */
+        /** Receives one stale member; returns whether the finder wants more. */
         boolean found(Stale stale) throws ShardException, CopyException;
     }
 
-    /** The members that a copy has otherwise than the shard, up to {@value #MOST}. */
+    /** The members that differ between a copy and their shard, up to {@value #MOST}. */
     public List<Stale> stale() throws ShardException, CopyException {
         List<Stale> found = new ArrayList<>();
         stale(one -> found.add(one) && found.size() < MOST);
         return found;
     }
 
-    /** The same, one after the other. */
+    /** Hands the stale members to the finder, one after the other. */
     public void stale(Finder finder) throws ShardException, CopyException {
         for (Shard shard :
                 copies.all().isEmpty() ? List.<Shard>of() : settings.shards().shards()) {
@@ -126,7 +127,7 @@ public final class Audit {
         return found;
     }
 
-    /** Whether the copy is as wrong as it was found, by a new look. */
+    /** Checks again, and returns whether the copy is still wrong in the same way. */
     public boolean lasts(Stale before) throws ShardException, CopyException {
         List<Member> member = shards.members(List.of(before.member()));
         return !member.isEmpty()
@@ -135,7 +136,7 @@ public final class Audit {
                                 && (before.kept() <= before.version() || now.kept() > now.version()));
     }
 
-    /** Puts a member again where a copy has something older, or something that its shard has lost. */
+    /** Writes a member to a copy again, if the copy has an older version, or a version that the shard has lost. */
     public void repair(Stale stale) throws ShardException, CopyException {
         if (stale.kept() > stale.version()) {
             shards.passBy(stale.member(), stale.kept());
@@ -147,7 +148,10 @@ public final class Audit {
         }
     }
 
-    /** What is wrong now, up to {@value #MOST} accounts. A request that is under way can look like a fault: see whether it {@link #lasts(Finding) lasts}. */
+    /**
+     * The current findings, up to {@value #MOST} accounts. A request that is under way can look like a fault: see whether the finding
+     * {@link #lasts(Finding) lasts}.
+     */
     public List<Finding> run() throws ShardException {
         List<Finding> found = new ArrayList<>();
         Questions owners = new Questions(found, this::withoutOwner);
@@ -175,12 +179,12 @@ public final class Audit {
         return found.size() > MOST ? found.subList(0, MOST) : found;
     }
 
-    /** Whether the account is as wrong as it was found, by a new look. */
+    /** Checks again, and returns whether the account is still wrong in the same way. */
     public boolean lasts(Finding finding) throws ShardException {
         return finding.equals(again(finding));
     }
 
-    /** What is wrong with an account that was found, by a new look; null for nothing. */
+    /** Checks a finding's account again, and returns its present fault; null if there is none. */
     private @Nullable Finding again(Finding finding) throws ShardException {
         Owner owner = shards.owner(finding.account());
         boolean has = shards.look(finding.member(), finding.account()).result() == Result.BOUND;
@@ -188,10 +192,10 @@ public final class Audit {
     }
 
     /**
-     * The one judgement.
+     * Judges one account; all checks use this method.
      *
      * @param has whether the member has the account, by the member's shard
-     * @param owner whose it is by the account's shard; null for nobody's
+     * @param owner the account's owner, by the account's shard; null for none
      */
     private static @Nullable Finding judged(Account account, long member, boolean has, @Nullable Long owner) {
         boolean owns = owner != null && owner == member;
@@ -221,7 +225,7 @@ public final class Audit {
         List<@Nullable Finding> ask(Shard shard, List<Pair> pairs) throws ShardException;
     }
 
-    /** Each account's other half is in another shard: what one shard is to say is gathered, so that a question is for many. */
+    /** Gathers the questions for each shard, so that one query covers many accounts. Each account's other half is in another shard. */
     private static final class Questions {
         private final Map<Shard, List<Pair>> waiting = new HashMap<>();
         private final List<Finding> found;
@@ -262,9 +266,9 @@ public final class Audit {
     }
 
     /**
-     * Mends what can be mended by what the members' shards say, and writes it into the table {@code finding}.
+     * Mends a finding by the data of the members' shards, if possible, and writes it into the table {@code finding}.
      *
-     * @return whether it was mended; an account with two members is locked, and waits for a person
+     * @return whether the finding was mended; an account with two members is locked, and waits for an operator
      */
     public boolean repair(Finding finding) throws ShardException {
         boolean mended = mend(finding);
@@ -279,7 +283,7 @@ public final class Audit {
     /**
      * Unlocks accounts that one of their two members has given up meanwhile.
      *
-     * @param found by a whole {@link #run}
+     * @param found the findings of a whole {@link #run}
      */
     public void unlockAllBut(List<Finding> found) throws ShardException {
         if (found.size() >= MOST) {

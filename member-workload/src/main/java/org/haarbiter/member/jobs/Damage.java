@@ -15,18 +15,18 @@ import org.haarbiter.settings.Section;
 
 /** Damages data as no request could, so that one sees the audit find it. One thread. */
 public final class Damage {
-    /** What is damaged. */
+    /** The kinds of damage. */
     public enum Kind {
         /** An account gets a second member. */
         TWO_MEMBERS,
-        /** The account's shard forgets whose it is. */
+        /** The account's shard forgets the account's owner. */
         WITHOUT_OWNER,
         /** An account is kept for a member who doesn't have it. */
         FOR_NOBODY,
         /** A member changes, and no copy hears of it. */
         STALE;
 
-        /** As people write it. */
+        /** The kind's name, as people write it. */
         public String word() {
             return Section.kebab(this);
         }
@@ -38,7 +38,7 @@ public final class Damage {
     private final Shards shards;
     private final Copies copies;
 
-    /** For these shards and copies. */
+    /** Prepares to damage these shards and copies. */
     public Damage(MemberSettings settings, Shards shards, Copies copies) {
         this.settings = settings;
         this.shards = shards;
@@ -46,9 +46,9 @@ public final class Damage {
     }
 
     /**
-     * Makes an account and members for the purpose, and damages these. Nobody else's are touched.
+     * Creates an account and members for the purpose, and damages them. No other accounts or members are touched.
      *
-     * @return what it has done, as a sentence
+     * @return the damage done, as a sentence
      */
     public String plant(Kind kind) throws ShardException {
         Account account = new Account(PLATFORM, UUID.randomUUID().toString());
@@ -76,7 +76,7 @@ public final class Damage {
         };
     }
 
-    /** Past the outbox, which would mend what is stale. */
+    /** Creates a member, bypassing the outbox, which would mend stale copies. */
     private long member(List<Account> accounts) throws ShardException {
         long member = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
         Shard shard = settings.shards().ofMember(member);

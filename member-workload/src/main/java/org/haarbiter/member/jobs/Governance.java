@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Audits all shards and copies from time to time, and mends what the members' shards decide. One instance of the service does it for all; when it
- * dies, another one goes on within half a minute. One thread, its own.
+ * Audits all shards and copies from time to time, and mends the faults that the members' shards can decide. One instance of the
+ * service audits for all; when it dies, another instance goes on within half a minute. One thread, its own.
  */
 public final class Governance implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Governance.class);
@@ -50,7 +50,7 @@ public final class Governance implements AutoCloseable {
     /**
      * Does nothing before {@link #start}.
      *
-     * @param everySeconds between the end of an audit and the next one's beginning
+     * @param everySeconds the time between the end of an audit and the beginning of the next
      */
     public Governance(Shards shards, Audit audit, Remarks remarks, int everySeconds) {
         this.audit = audit;
@@ -78,7 +78,7 @@ public final class Governance implements AutoCloseable {
                 .build();
     }
 
-    /** From here on, once the first group answers: only when it starts does the scheduler write down what is to be done. */
+    /** Starts the audits, once the first group answers. The scheduler writes down its tasks only when it starts. */
     public void start() {
         starter.start();
     }
@@ -93,7 +93,7 @@ public final class Governance implements AutoCloseable {
         scheduler.start();
     }
 
-    /** Leaves a connection in the pool, so that the scheduler finds one. */
+    /** Whether the first group answers. Leaves a connection in the pool, so that the scheduler finds one. */
     private boolean answers() {
         try (Connection connection = source.getConnection()) {
             return connection.isValid(1);

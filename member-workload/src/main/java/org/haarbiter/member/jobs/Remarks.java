@@ -11,14 +11,14 @@ import org.haarbiter.member.store.Shards.Former;
 import org.haarbiter.member.store.Shards.Pair;
 import org.haarbiter.settings.Section;
 
-/** Finds what breaks no rule and still needs a person's look. An audit only reports it. For any thread. */
+/** Finds cases that break no rule but still need an operator's attention. An audit only reports them. For any thread. */
 public final class Remarks {
     private static final int PAGE = 1_000;
 
-    /** Each instance of the service ends a reservation after some seconds. */
+    /** The age at which a reservation is reported. Each instance of the service normally ends a reservation after some seconds. */
     private static final int OLD_SECONDS = 3_600;
 
-    /** What is reported. */
+    /** The kinds of remarks. */
     public enum Kind {
         /** A member has more accounts than {@code audit.most-accounts}. */
         MANY_ACCOUNTS,
@@ -27,7 +27,7 @@ public final class Remarks {
         /** An account has been reserved for an hour, so that nobody can bind it. */
         OLD_RESERVATION;
 
-        /** As people read it. */
+        /** The kind's name, as people read it. */
         public String word() {
             return Section.kebab(this);
         }
@@ -36,22 +36,22 @@ public final class Remarks {
     /**
      * One report.
      *
-     * @param account of a member with many, one of them
-     * @param member of an account that changes hands, one of the former ones
-     * @param sentence for people
+     * @param account the account; for a member with many accounts, one of them
+     * @param member the member; for an account that changes hands, one of its former members
+     * @param sentence the report for people
      */
     public record Remark(Kind kind, Account account, long member, String sentence) {}
 
     private final MemberSettings settings;
     private final Shards shards;
 
-    /** Looks at these shards. */
+    /** Prepares to examine these shards. */
     public Remarks(MemberSettings settings, Shards shards) {
         this.settings = settings;
         this.shards = shards;
     }
 
-    /** What there is to report now; it ends with the shard in which they become {@value Audit#MOST}. */
+    /** The current remarks. The search ends with the shard in which their number reaches {@value Audit#MOST}. */
     public List<Remark> find() throws ShardException {
         List<Remark> found = new ArrayList<>();
         for (Shard shard : settings.shards().shards()) {
@@ -79,7 +79,7 @@ public final class Remarks {
         return found;
     }
 
-    /** Writes them into the table {@code finding}, and drops what is too old to be reported. */
+    /** Writes the remarks into the table {@code finding}, and drops former members that are too old to be reported. */
     public void record(List<Remark> remarks) throws ShardException {
         for (Remark one : remarks) {
             shards.record(one.kind().word(), one.account(), one.member(), false, one.sentence());

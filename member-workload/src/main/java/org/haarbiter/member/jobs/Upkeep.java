@@ -34,16 +34,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the stream or the copies of each change, and ends what requests had begun that died. Each instance of the service may do it, also at the
- * same time. For any thread.
+ * Tells the stream or the copies of each change, and finishes the work of requests that died. Each instance of the service may do
+ * so, even at the same time. For any thread.
  */
 public final class Upkeep implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Upkeep.class);
 
-    /** A reader that took longer than this doesn't keep what it has read: it may be older than what was looked at below. */
+    /**
+     * The longest time for a read whose result is put into a copy. A slower read may be older than the version that the upkeep
+     * checked.
+     */
     public static final long FILL_LIMIT_NANOS = 5_000_000_000L;
 
-    /** The limit above, and as much again for clocks: after a failover another server's counts. */
+    /**
+     * The age at which the upkeep handles leftover work: the fill limit above, and as much again for clocks. After a failover another
+     * server's clock counts.
+     */
     private static final int LATE_SECONDS = 10;
 
     private static final int TURN_SECONDS = 5;
@@ -51,7 +57,10 @@ public final class Upkeep implements AutoCloseable {
     private static final int AT_ONCE = 500;
     private static final int MOST_PAGES = 20;
 
-    /** More than a Redis group may lose by a failover, which is 10 s where nothing else was set, and a shard's group may be away besides. */
+    /**
+     * The period whose changes are sent again after a cache's failover. It exceeds the loss that a Redis group may have, 10 s by
+     * default; a shard's group may be away besides.
+     */
     private static final int MAY_BE_LOST_SECONDS = 600;
 
     private static final int TELLERS = 4;
@@ -63,27 +72,27 @@ public final class Upkeep implements AutoCloseable {
     private final Bindings bindings;
     private final Copies copies;
 
-    /** All that may stand in the outbox, by its name there. */
+    /** All outlets that may appear in the outbox, by their names there. */
     private final Map<String, Outlet> outlets = new TreeMap<>();
 
-    /** Those that are told at once: caches also where a stream leads to them, since readers notice. */
+    /** The outlets that are told at once. Caches are among them even if a stream leads to them, since readers notice a delay. */
     private final List<Outlet> atOnce = new ArrayList<>();
 
     private final ScheduledThreadPoolExecutor turns =
             new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("upkeep", task));
 
-    /** Members that have just changed. What doesn't fit in is found in the outbox. */
+    /** Members that have just changed. Members that don't fit in are found in the outbox. */
     private final ArrayBlockingQueue<Long> changed = new ArrayBlockingQueue<>(CHANGED);
 
-    /** Members that the near cache lacks. What doesn't fit in is missed again. */
+    /** Members that the near cache lacks. Members that don't fit in are missed again. */
     private final ArrayBlockingQueue<Long> missed = new ArrayBlockingQueue<>(CHANGED);
 
     private final List<Thread> tellers = new ArrayList<>();
 
-    /** By cache that has failed over: the shards whose last changes it may have lost. Only the turns' thread uses it. */
+    /** For each cache that has failed over, the shards whose last changes it may have lost. Only the turns' thread uses the map. */
     private final Map<String, Set<Shard>> lookAgain = new TreeMap<>();
 
-    /** By cache: where its primary was. Only the turns' thread uses it. */
+    /** The last known primary of each cache. Only the turns' thread uses the map. */
     private final Map<String, String> primaries = new TreeMap<>();
 
     /**
@@ -106,7 +115,7 @@ public final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** From here on every {@value #TURN_SECONDS} seconds. */
+    /** Starts the upkeep, which then runs every {@value #TURN_SECONDS} seconds. */
     public void start() {
         for (int i = 0; i < TELLERS && !atOnce.isEmpty(); i++) {
             tellers.add(Threads.daemon(
@@ -119,14 +128,14 @@ public final class Upkeep implements AutoCloseable {
         var unused = turns.scheduleWithFixedDelay(this::turn, TURN_SECONDS, TURN_SECONDS, TimeUnit.SECONDS);
     }
 
-    /** Tells everybody of a member that has just changed, beside the request that changed it. */
+    /** Tells the outlets of a member that has just changed, in parallel with the request that changed it. */
     public void changed(long member) {
         boolean unused = changed.offer(member);
     }
 
     /**
-     * The near cache lacked a member, and a replica has answered. The cache gets what the primary has: a replica's lag has no bound, and
-     * its version could stay for an hour.
+     * Notes that the near cache lacked a member, and a replica has answered. The cache gets the primary's version: a replica's lag has
+     * no bound, and its version could stay for an hour.
      */
     public void missed(long member) {
         boolean unused = !copies.caches().isEmpty() && !shards.silent(member) && missed.offer(member);
@@ -198,7 +207,10 @@ public final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** However many shards there are, their upkeep takes a fifth of one connection's time at most, and no request waits for it. */
+    /**
+     * Pauses between shards. However many shards there are, their upkeep takes at most a fifth of one connection's time, and no
+     * request waits for it.
+     */
     private static void rest(long tookNanos) {
         LockSupport.parkNanos(Math.min(MOST_REST_NANOS, 4 * tookNanos));
     }
@@ -237,7 +249,10 @@ public final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** Each needs another shard as well, whose group may be away: it is asked once, and the rest doesn't wait for it. */
+    /**
+     * Finishes dead requests. Each needs a second shard, whose group may be away. Such a group is asked once, and the other requests
+     * don't wait for it.
+     */
     private static void end(Page all, Function<Pair, Shard> other, End end, Set<String> silent) throws ShardException {
         int left = 0;
         List<Pair> page = all.read(left);
@@ -284,7 +299,10 @@ public final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** A new primary of a Redis group may lack what the old one had taken last; this service may have been away meanwhile. */
+    /**
+     * Checks whether a cache has failed over. A new Redis primary may lack the old primary's last writes; this service may have been
+     * away meanwhile.
+     */
     private void lookForFailover(String name, RedisCache cache) {
         try {
             String primary = cache.primary();

@@ -1,4 +1,4 @@
-/** What goes on beside requests. */
+/** The jobs that run beside requests. */
 @NullMarked
 package org.haarbiter.member.jobs;
 

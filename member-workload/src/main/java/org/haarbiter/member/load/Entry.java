@@ -17,13 +17,13 @@ import org.haarbiter.member.core.Account;
 import org.haarbiter.settings.SettingsException;
 
 /**
- * A line of the ledger: what a client asked for, and what it was told.
+ * A line of the ledger: a client's request, and the answer to it.
  *
  * @param dueMillis when the request was to leave, by the clock
- * @param answeredMillis when its last answer came; as {@code dueMillis} where none did
- * @param bind whether it was to bind the account, or to take it from the member
- * @param outcome {@code ok}, {@code refused}, {@code unknown} where nobody ever said what became of it, or {@code sent}
- * @param version of the member, as it was answered; 0 where none was
+ * @param answeredMillis when the request's last answer came; the same as {@code dueMillis} if none did
+ * @param bind true if the request was to bind the account, false if it was to take it from the member
+ * @param outcome {@code ok}, {@code refused}, {@code unknown} if the result was never learned, or {@code sent}
+ * @param version the member's version in the answer; 0 if there was none
  */
 public record Entry(
         long dueMillis,
@@ -35,13 +35,13 @@ public record Entry(
         String token,
         String outcome,
         long version) {
-    /** What was asked for is done. */
+    /** The request was carried out. */
     static final String OK = "ok";
 
     static final String REFUSED = "refused";
     static final String UNKNOWN = "unknown";
 
-    /** Another line may say more; none does where the load was killed. */
+    /** The request was sent. Another line may give its result; none does if the load was killed. */
     static final String SENT = "sent";
 
     private static final Set<String> OUTCOMES = Set.of(OK, REFUSED, UNKNOWN, SENT);
@@ -56,7 +56,7 @@ public record Entry(
         return outcome.equals(OK);
     }
 
-    /** The account and its member, whoever asked and how often. */
+    /** A key made of the account and its member; the same for all requests about them. */
     String what() {
         return member + " " + platform + " " + account;
     }
@@ -72,7 +72,7 @@ public record Entry(
     /**
      * Reads a ledger.
      *
-     * @throws SettingsException naming the line that isn't one of a ledger, or where there is none
+     * @throws SettingsException naming the line that isn't a ledger line, or if the file has no lines
      */
     public static List<Entry> read(Path file) throws IOException {
         List<Entry> entries = new ArrayList<>();

@@ -35,9 +35,9 @@ import org.haarbiter.member.Threads;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients that bind accounts, some of them two members the same, and take some away again. Requests leave by the clock, however slow the
- * service is, and count from the moment at which they were due. What isn't known is asked again with the same token. Knows the service by
- * HTTP only.
+ * Clients that bind accounts, sometimes the same account to two members, and take some away again. Requests leave by the clock,
+ * however slow the service is, and count from the moment at which they were due. A request with an unknown result is repeated with
+ * the same token. The load knows the service by HTTP only.
  */
 public final class Load {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -53,13 +53,13 @@ public final class Load {
     private static final long MOST_MILLIS = 1_000;
     private static final int SETTLE_SECONDS = 30;
 
-    /** So long after an outage what it held up is through. */
+    /** The time after an outage by which the requests that it held up are through. */
     private static final long SETTLED_MILLIS = 1_000;
 
     /**
      * How long requests took, from the moment at which they were due.
      *
-     * @param count of them
+     * @param count the number of requests
      */
     public record Latency(long count, long p50Millis, long p99Millis, long mostMillis) {
         static Latency of(Histogram millis) {
@@ -83,23 +83,24 @@ public final class Load {
     /**
      * Reads of members; none is asked again.
      *
-     * @param failed refused, or never answered
-     * @param fromCache of the answered ones
-     * @param older of the answered ones, those that lacked what the client had been told before, and hadn't asked for
+     * @param failed the reads that were refused, or never answered
+     * @param fromCache the answered reads that came from a cache
+     * @param older the answered reads that were older than a version which the client had been told of, but hadn't demanded
      */
     public record Reads(Latency answered, int failed, int fromCache, int older) {}
 
     /**
-     * What was seen.
+     * The results of a load run.
      *
      * @param unknown requests without an end, half a minute after the last one was due: the service hasn't come back
      * @param longestGapMillis the longest time without an acknowledged binding, while requests left
-     * @param all of the bindings
-     * @param before those that were answered before that longest time
-     * @param during those that waited in it, or were due within a second after it
-     * @param after the rest
-     * @param broken answers that lacked what the client had asked for, or a member that it had been told of: there must be none
-     * @param askedAgain how often a binding had to be asked for again, by the status that was answered or what broke the connection
+     * @param all the latency of all bindings
+     * @param before the latency of the bindings that were answered before the longest gap
+     * @param during the latency of the bindings that waited in that gap, or were due within a second after it
+     * @param after the latency of the remaining bindings
+     * @param broken answers that lacked the version that the client had demanded, or a member that it had been told of: there must be
+     *     none
+     * @param askedAgain how often a binding had to be repeated, by the answer's status or by the error that broke the connection
      */
     public record Summary(
             int acknowledged,
@@ -113,7 +114,7 @@ public final class Load {
             Reads reads,
             int broken,
             Map<String, Integer> askedAgain) {
-        /** As people read it. */
+        /** The summary as text for people. */
         public String sentence() {
             return String.format(
                     "%,d bindings acknowledged, %,d requests refused, %,d unknown; longest time without one: %,d ms%n"
@@ -145,7 +146,7 @@ public final class Load {
 
     private record Call(long dueNanos, boolean bind, long member, String platform, String account, String token) {}
 
-    /** Ends with a slash. */
+    /** The service's URL; it ends with a slash. */
     private final String service;
 
     private final String caller;
@@ -182,11 +183,11 @@ public final class Load {
     private volatile @Nullable IOException unwritten;
 
     /**
-     * Against the service at this address.
+     * Creates a load against the service at this address.
      *
      * @param caller the clients' name, for the service's limits
      * @param rate bindings a second
-     * @param readsEach members read for each of these
+     * @param readsEach the members read for each binding
      */
     public Load(URI service, String caller, int rate, int readsEach, Duration time) {
         this.caller = caller;
@@ -196,7 +197,10 @@ public final class Load {
         this.time = time;
     }
 
-    /** Runs for the time, and waits for what is under way. Each end stands in the ledger at once: who judges it needs no load that ended well. */
+    /**
+     * Runs for the given time, and waits for the requests under way. Each result is written to the ledger at once, so the ledger can
+     * be judged even if the load ends badly.
+     */
     public Summary run(Path ledger) throws IOException, InterruptedException {
         String name = UUID.randomUUID().toString().substring(0, 8);
         // First, so that an earlier ledger stays where the service can't be reached.
@@ -334,7 +338,7 @@ public final class Load {
         return members;
     }
 
-    /** The same token makes it one member, however often it is asked for. */
+    /** Creates a member. The same token gives the same member, however often the request is repeated. */
     private long member(String token) throws IOException, InterruptedException {
         HttpRequest wanted = request("members", token)
                 .POST(HttpRequest.BodyPublishers.noBody())
@@ -368,7 +372,11 @@ public final class Load {
         return request(path).header("Idempotency-Key", token);
     }
 
-    /** @param demanding asks for what the client has been told of at least */
+    /**
+     * Reads a member.
+     *
+     * @param demanding true to demand at least the version that the client has been told of
+     */
     private void read(long dueNanos, long member, boolean demanding) {
         if (!underWay.tryAcquire()) {
             // A client that has no answers yet asks for no more.
@@ -411,7 +419,11 @@ public final class Load {
         }
     }
 
-    /** @param pauseMillis before it is sent again, if it must be */
+    /**
+     * Sends a request.
+     *
+     * @param pauseMillis the pause before the request is sent again, if it must be
+     */
     private void send(Call call, long pauseMillis) {
         HttpRequest.Builder request = request(
                 "members/" + call.member() + "/accounts/" + call.platform() + "/" + call.account(),

@@ -23,17 +23,17 @@ import org.haarbiter.member.jobs.Audit.Kind;
 import org.haarbiter.member.store.Shards;
 
 /**
- * Whether all that clients were told is true, by the shards themselves.
+ * The verdict on whether all answers to clients were true, judged by the shards themselves.
  *
  * @param acknowledged bindings that clients were told of
- * @param lost of these, those that aren't there, though nobody took them away
+ * @param lost acknowledged bindings that are missing, though nobody took them away
  * @param back accounts that were taken from a member, who has them again
- * @param refusedButBound accounts that a member has, who was told that he didn't get them
- * @param behind members whose version went back: between two answers, or in the shard against what was acknowledged
+ * @param refusedButBound accounts that a member has although the binding was refused
+ * @param behind members whose version went back: between two answers, or in the shard against the acknowledged version
  * @param heldByTwo accounts that two members may believe to be theirs
  * @param unsettled accounts of which the two shards say different things
- * @param unknown requests of which no client ever heard the end; they are done in full or not at all where nothing is unsettled
- * @param stale members that a cache or a search cluster has otherwise than the shards
+ * @param unknown requests whose result no client ever heard; if nothing is unsettled, they are done in full or not at all
+ * @param stale members that differ between the shards and a cache or a search cluster
  * @param longestGapMillis by group: the longest time without an acknowledged request that needs it, until the last one was due
  */
 public record Verdict(
@@ -53,7 +53,7 @@ public record Verdict(
     /**
      * Compares a ledger with the shards, at rest.
      *
-     * @param limit how long it waits for the service to end what requests that died had begun
+     * @param limit how long to wait for the service to finish the work of requests that died
      */
     public static Verdict of(List<Entry> entries, ShardMap map, Shards shards, Audit audit, Duration limit)
             throws ShardException, CopyException {
@@ -109,7 +109,7 @@ public record Verdict(
                 longestGaps(entries, map));
     }
 
-    /** By the member's shard, which decides. The audit sees whether the account's shard agrees. */
+    /** Whether the member has the account, by the member's shard, which decides. The audit checks whether the account's shard agrees. */
     private static boolean has(Shards shards, Entry entry) throws ShardException {
         return shards.look(entry.member(), new Account(entry.platform(), entry.account()))
                         .result()
@@ -138,7 +138,7 @@ public record Verdict(
         return behind;
     }
 
-    /** An outage of one group is no gap for the others. */
+    /** The longest gap of each group. An outage of one group is no gap for the others. */
     private static Map<String, Long> longestGaps(List<Entry> entries, ShardMap shards) {
         Map<String, Long> last = new HashMap<>();
         Map<String, Long> longest = new TreeMap<>();
@@ -157,7 +157,7 @@ public record Verdict(
         return longest;
     }
 
-    /** A copy that comes back after an outage answers a little later. */
+    /** Counts the stale members, and retries until the deadline: a copy that comes back after an outage answers a little later. */
     private static int stale(Audit audit, long endNanos) throws ShardException, CopyException {
         while (true) {
             try {

@@ -1,4 +1,4 @@
-/** Clients that remember what they were told, and the judge. */
+/** Clients that remember the answers they got, and the judge of those answers. */
 @NullMarked
 package org.haarbiter.member.load;
 

@@ -19,8 +19,8 @@ import org.xbill.DNS.TextParseException;
 import org.xbill.DNS.Type;
 
 /**
- * Where a name leads now. Nothing is remembered: the one who asks is about to connect, and the name of a group that fails over changes at any
- * moment. For any thread.
+ * Resolves names to their current addresses. Nothing is cached: the caller is about to connect, and a failover may change a
+ * group's address at any moment. For any thread.
  */
 public final class Names {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|[0-9a-fA-F]*:.*");
@@ -28,10 +28,15 @@ public final class Names {
 
     private final List<SimpleResolver> servers = new ArrayList<>();
 
-    /** Which of them answered last. It is asked first: one that is silent would hold up each new connection. */
+    /** The index of the server that answered last. It is asked first: a silent server would hold up each new connection. */
     private volatile int newest;
 
-    /** @param servers who is asked, the first first, and then the one that answered last; empty for the system's resolver, which may remember names for some time */
+    /**
+     * Creates the resolver.
+     *
+     * @param servers the DNS servers to ask, starting with the first, later with the one that answered last. Empty for the system's
+     *     resolver, which may cache names for some time
+     */
     public Names(List<Endpoint> servers) {
         for (Endpoint server : servers) {
             try {

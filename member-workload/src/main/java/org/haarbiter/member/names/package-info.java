@@ -1,4 +1,4 @@
-/** Where the arbiter's names lead. */
+/** Resolves the arbiter's names. */
 @NullMarked
 package org.haarbiter.member.names;
 

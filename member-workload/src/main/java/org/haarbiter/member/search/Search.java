@@ -35,10 +35,10 @@ public final class Search {
     private final Names names;
     private final Rest rest;
 
-    /** By name, how many more may ask: a cluster that hangs must not hold up all who ask for members. */
+    /** The free request slots of each name: a cluster that hangs must not hold up all requests for members. */
     private final Map<Endpoint, Semaphore> free = new ConcurrentHashMap<>();
 
-    /** Connects to nobody yet. */
+    /** Creates the search client; opens no connection yet. */
     public Search(MemberSettings settings, MemberSettings.Search search) {
         this.settings = settings;
         this.search = search;

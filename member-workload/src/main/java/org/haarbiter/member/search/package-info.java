@@ -1,4 +1,4 @@
-/** Finds members by what they have. */
+/** Finds members by their accounts. */
 @NullMarked
 package org.haarbiter.member.search;
 

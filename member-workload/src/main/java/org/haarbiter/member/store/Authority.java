@@ -9,18 +9,25 @@ import java.security.KeyStore;
 import java.util.Properties;
 import org.haarbiter.link.Authorities;
 
-/** Who issued the certificates of the groups' servers, in a file that the driver can read. For any thread. */
+/** The authority that issued the certificates of the groups' servers, in a file that the driver can read. For any thread. */
 final class Authority {
-    /** The driver reads the file for each connection; the newer kind costs thousands of rounds of a hash each time. */
+    /**
+     * The type of the key store. The driver reads the file for each connection; the newer type costs thousands of hash rounds each
+     * time.
+     */
     private static final String KIND = "JKS";
 
-    /** Nothing in it is secret, and there must be one. */
+    /** The key store's password. Nothing in the store is secret, but it must have a password. */
     private static final String PASSWORD = "certificates";
 
     private final Path certificates;
     private Path file;
 
-    /** @param certificates PEM */
+    /**
+     * Writes the certificates into a key store.
+     *
+     * @param certificates the file of certificates, in PEM
+     */
     Authority(Path certificates) throws IOException {
         this.certificates = certificates;
         this.file = write(certificates);
@@ -40,7 +47,7 @@ final class Authority {
         }
     }
 
-    /** The same, for a connection to a server that must prove who it is. */
+    /** The account's properties plus the trust store, for a connection to a server that must prove its identity. */
     synchronized Properties trustedBy(Properties account) throws IOException {
         if (!Files.exists(file)) {
             // Hosts delete what is old in the directory for temporary files.

@@ -3,7 +3,10 @@ package org.haarbiter.member.store;
 import com.zaxxer.hikari.SQLExceptionOverride;
 import java.sql.SQLException;
 
-/** A server that was made read-only by hand keeps its connections, and they are of no use any more. Made by HikariCP. */
+/**
+ * Evicts connections to a read-only server. A server that was made read-only by hand keeps its connections, which are then
+ * useless. HikariCP creates the instance.
+ */
 public final class EvictReadOnly implements SQLExceptionOverride {
     private static final int READ_ONLY = 1290;
     private static final int READ_ONLY_MODE = 1836;

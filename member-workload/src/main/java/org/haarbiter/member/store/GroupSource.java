@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Connects to wherever the group's name leads at that moment. For any thread. */
 final class GroupSource implements DataSource {
-    /** A server that hangs must not hold a thread for ever, and a crowded host needs some time to accept. */
+    /** The driver's options. A server that hangs must not hold a thread for ever, and a crowded host needs some time to accept. */
     private static final String OPTIONS = "?connectTimeout=1000&socketTimeout=2000&useLocalSessionState=true"
             + "&cachePrepStmts=true&connectionTimeZone=SERVER&openTelemetry=DISABLED"
             // What belongs together goes together. Whatever a client sent is a value, never a part of a statement.
@@ -30,13 +30,13 @@ final class GroupSource implements DataSource {
             // A host that vanishes leaves transactions behind, and their locks.
             + "&sessionVariables=wait_timeout=30,innodb_lock_wait_timeout=1";
 
-    /** Nobody waits for longer than a second, see the pool. */
+    /** How long a connection counts as wanted. No caller waits for longer than a second, see the pool. */
     private static final long WANTED_NANOS = 2_000_000_000;
 
     private static final long LEAST_PAUSE_NANOS = 10_000_000;
     private static final long MOST_PAUSE_NANOS = 100_000_000;
 
-    /** A pause adds a twentieth to an outage. */
+    /** The divisor for the pause between attempts: a pause adds a twentieth to an outage. */
     private static final int SHARE = 20;
 
     private static final long LOOK_MILLIS = 100;
@@ -46,13 +46,17 @@ final class GroupSource implements DataSource {
     private final @Nullable Authority authority;
     private final Properties account = new Properties();
 
-    /** Where the newest connection went; empty before the first. */
+    /** The address that the newest connection went to; empty before the first. */
     private volatile String last = "";
 
     private volatile long wantedNanos = System.nanoTime() - WANTED_NANOS;
     private volatile @Nullable SQLException problem;
 
-    /** @param authority of the servers' certificates; null where whoever answers gets the password */
+    /**
+     * Creates the source for one group.
+     *
+     * @param authority the authority of the servers' certificates; null if any server that answers gets the password
+     */
     GroupSource(Names names, Endpoint writes, Credentials credentials, @Nullable Authority authority) {
         this.names = names;
         this.authority = authority;
@@ -64,7 +68,7 @@ final class GroupSource implements DataSource {
         account.setProperty("fallbackToSystemTrustStore", "false");
     }
 
-    /** Somebody waits for a connection. */
+    /** Notes that a caller waits for a connection. */
     void want() {
         wantedNanos = System.nanoTime();
     }
@@ -76,8 +80,8 @@ final class GroupSource implements DataSource {
     }
 
     /**
-     * Tries until there is one, or nobody waits any more: the pool itself would pause for ever longer, up to 5 s, while the group is back
-     * already.
+     * Tries until it has a connection, or nobody waits any more. The pool itself would pause ever longer, up to 5 s, while the group
+     * is already back.
      */
     @Override
     public Connection getConnection() throws SQLException {
@@ -117,7 +121,7 @@ final class GroupSource implements DataSource {
         return following("jdbc:mysql://" + new Endpoint(address, writes.port()) + "/" + OPTIONS, with);
     }
 
-    /** A server that hangs would hold this thread for 2 s, though the name may lead elsewhere long since. */
+    /** Connects, but gives up if the name moves to another server. Otherwise a server that hangs would hold this thread for 2 s. */
     private Connection following(String url, Properties with) throws SQLException {
         CompletableFuture<Connection> made = new CompletableFuture<>();
         Threads.daemon("connects", () -> {

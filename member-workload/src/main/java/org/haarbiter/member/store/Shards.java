@@ -49,11 +49,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The shards' transactions. Each may be repeated, and is, for as long as the settings have patience: a group that fails over is back in less.
- * For any thread.
+ * The shards' transactions. Each can be repeated, and is retried for as long as the settings' patience lasts; a failover takes
+ * less time. For any thread.
  */
 public final class Shards implements Bindings.Steps, AutoCloseable {
-    /** So long it is kept who has given an account up. */
+    /** The number of days for which an account's former members are kept. */
     public static final int FORMER_DAYS = 30;
 
     private static final Logger LOG = LoggerFactory.getLogger(Shards.class);
@@ -64,39 +64,45 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     private static final int UNBOUND = 2;
     private static final int TAKEN_AWAY = 3;
 
-    /** Requests that wait for groups which are away, of all groups together: the service has threads left for the others. */
+    /**
+     * The most requests that wait for groups which are away, of all groups together. So the service has threads left for other
+     * requests.
+     */
     private static final int AWAY = 110;
 
-    /** Groups that are away and have a thread which waits for them: those of a whole site. */
+    /** The most groups that are away and have a thread waiting for them: enough for a whole site. */
     private static final int WATCHED = 500;
 
-    /** More requests than these don't wait for their turn. */
+    /** The most requests that wait for their turn. */
     private static final int WAITING = 80;
 
-    /** Reads at replicas, of all groups together. More go to the primaries. */
+    /** The most simultaneous reads at replicas, of all groups together. Further reads go to the primaries. */
     private static final int REPLICA_READS = 40;
 
     private static final long LIFETIME_MILLIS = 300_000;
 
-    /** A replica that lags leaves the read name, and its connections must leave it, too. HikariCP takes no less. */
+    /**
+     * The lifetime of a connection to a replica. A replica that lags leaves the read name, and its connections must go, too. HikariCP
+     * accepts no shorter time.
+     */
     private static final long REPLICA_LIFETIME_MILLIS = 30_000;
 
-    /** A group that has answered nothing for so long may be away: nobody begins to wait for it then. */
+    /** The silence after which a group may be away: no request then begins to wait for it. */
     private static final long SILENT_NANOS = 500_000_000;
 
     private static final long WATCH_MILLIS = 100;
     private static final long PAUSE_NANOS = 10_000_000;
 
-    /** Who waits for his turn looks so often whether the group has fallen silent. */
+    /** The interval at which a request that waits for its turn checks whether the group has fallen silent. */
     private static final long TURN_MILLIS = 500;
 
-    /** What nobody waits for is gathered for so long, since many changes in one transaction cost little more than one. */
+    /** The time for which changes that nobody waits for are gathered. Many changes in one transaction cost little more than one. */
     private static final long GATHER_NANOS = 1_000_000_000;
 
     private static final int GATHERED = 10_000;
     private static final int AT_A_TIME = 500;
 
-    /** In the column {@code settled} of {@code owner}. */
+    /** The value for a locked account in the column {@code settled} of {@code owner}. */
     private static final int LOCKED = 2;
 
     private static final String ALL_LOCKED =
@@ -110,7 +116,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     /** A member at one of its versions. */
     public record Version(long member, long version) {}
 
-    /** A request needs two shards. What it has begun in one doesn't wait in the other behind all those that only begin. */
+    /**
+     * The step of a request, which needs two shards. A request that has begun in one shard doesn't queue behind new requests in the
+     * other.
+     */
     private enum Step {
         FIRST,
         NEXT
@@ -120,10 +129,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         private final HikariDataSource pool;
         private final GroupSource source;
 
-        /** Those with a transaction under way. */
+        /** The connections with a transaction under way. */
         private final Set<Connection> busy = ConcurrentHashMap.newKeySet();
 
-        /** For each transaction under way, which has a connection. */
+        /** The permits of each step: one for each transaction under way, which has a connection. */
         private final Map<Step, Semaphore> turns = new EnumMap<>(Step.class);
 
         private final int most;
@@ -131,7 +140,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         /** When the first request began that came after the last answer; 0 for none. */
         private volatile long askedNanos;
 
-        /** A thread of its own asks until the group answers. */
+        /** True while a thread of its own probes the group until it answers. */
         private final AtomicBoolean watched = new AtomicBoolean();
 
         Group(HikariDataSource pool, GroupSource source, int connections) {
@@ -143,7 +152,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
             this.source = source;
         }
 
-        /** A server that hangs or is cut off answers nothing, and would hold each transaction until its connection's limit. */
+        /**
+         * Drops the connections to a silent server once the name has moved. A server that hangs or is cut off would hold each transaction
+         * until its connection's limit.
+         */
         void leave() {
             if (silent() && source.hasMoved()) {
                 pool.getHikariPoolMXBean().softEvictConnections();
@@ -172,7 +184,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
             return asked != 0 && System.nanoTime() - asked > nanos;
         }
 
-        /** Whether somebody finds out at this moment when the group answers again. */
+        /** Whether a request or a watching thread is asking the group now, and will notice when it answers again. */
         boolean asked() {
             return watched.get() || turns.values().stream().anyMatch(some -> some.availablePermits() < most);
         }
@@ -181,7 +193,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     /** A change that nobody waits for. */
     private record Later(Shard shard, String sql, List<Object> values) {}
 
-    /** What reaches the server together. The first statement that fails ends it. */
+    /** Statements that reach the server together. The first statement that fails ends the batch. */
     private static final class Statements {
         private final List<String> sql = new ArrayList<>();
         private final List<Object> values = new ArrayList<>();
@@ -211,7 +223,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
 
     private final MemberSettings settings;
 
-    /** Who is told in each transaction that changes a member. */
+    /** The outlets that are told in each transaction that changes a member. */
     private final List<String> outlets;
 
     private final long patienceNanos;
@@ -219,13 +231,13 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     private final Names names;
     private final Map<String, Group> groups = new ConcurrentHashMap<>();
 
-    /** Those that were made for the buckets which the settings give them. */
+    /** The shards that are known to be made for the buckets which the settings give them. */
     private final Set<Shard> rightShards = ConcurrentHashMap.newKeySet();
 
     private final ScheduledThreadPoolExecutor upkeep =
             new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("pools", task));
 
-    /** What doesn't fit in is found later, like what was left by requests that have died. */
+    /** The changes that nobody waits for. A change that doesn't fit in is found later, like the leftovers of dead requests. */
     private final ArrayBlockingQueue<Later> gathered = new ArrayBlockingQueue<>(GATHERED);
 
     private final Thread writer = Threads.daemon("later", this::writeGathered);
@@ -237,7 +249,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     private volatile boolean closing;
 
     /**
-     * Connects to nobody yet.
+     * Creates the shards' client; opens no connection yet.
      *
      * @param patienceMillis how long a call may wait for a group that gives no answer
      * @throws IOException where the settings' {@code ca-file} can't be read
@@ -261,7 +273,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return servers(name, wanted.writes(), LIFETIME_MILLIS);
     }
 
-    /** Connections to whomever this name leads to. */
+    /** The pool of connections to the servers that this name leads to. */
     private Group servers(String name, Endpoint leads, long lifetimeMillis) {
         return groups.computeIfAbsent(name, missing -> {
             HikariConfig pool = new HikariConfig();
@@ -284,12 +296,12 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         });
     }
 
-    /** One transaction, which the first statements {@link #BEGIN begin}: as a statement of its own that would be one more way to the server. */
+    /** Runs one transaction. Its first statements {@link #BEGIN begin} it, since a separate statement would cost one more round trip. */
     private <T> T in(Shard shard, Work<T> work) throws ShardException {
         return in(shard, Step.FIRST, true, work);
     }
 
-    /** One statement, or some that need no transaction. */
+    /** Runs one statement, or several that need no transaction. */
     private <T> T ask(Shard shard, Work<T> work) throws ShardException {
         return in(shard, Step.FIRST, false, work);
     }
@@ -303,7 +315,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         });
     }
 
-    /** With other buckets in the settings its members would be missing, and their accounts free for others. */
+    /**
+     * Checks that the shard was made for the settings' buckets. With other buckets its members would be missing, and their accounts
+     * free for others.
+     */
     private void checkBuckets(Connection connection, Shard shard) throws SQLException {
         String wanted = settings.shards().buckets(shard);
         for (String made : list(
@@ -365,7 +380,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         }
     }
 
-    /** Beyond {@link #WATCHED} groups a request has to find out when one is back. */
+    /**
+     * Starts a thread that watches a group that is away. Beyond {@link #WATCHED} groups, a request has to find out when a group is
+     * back.
+     */
     private void watchIfAway(String name, Group group) {
         if (!group.silent(patienceNanos) || !group.silent() || !watchers.tryAcquire()) {
             return;
@@ -402,9 +420,9 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     }
 
     /**
-     * Who asks a group at work waits for his turn.
+     * Waits for a turn at a busy group, and returns whether the request may begin.
      *
-     * @param patient whether he is counted already among those who wait for groups that are away
+     * @param patient whether the request already counts among those that wait for groups that are away
      */
     private boolean mayBegin(Group group, Semaphore turns, boolean patient, long endNanos) {
         if (turns.tryAcquire()) {
@@ -476,7 +494,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         }
     }
 
-    /** Nobody may get a connection on which something is begun. */
+    /** Rolls back, or evicts the connection: nobody may get a connection with an open transaction. */
     private static void leave(Group group, Connection connection) {
         try {
             run(connection, "ROLLBACK");
@@ -508,7 +526,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return change(connection, shard, all.sql(), all.values());
     }
 
-    /** Returns whether the row is there now by this; false where its key was taken. */
+    /** Inserts a row. Returns true if this call inserted it; false if its key was taken. */
     private static boolean insert(Connection connection, Shard shard, String sql, Object... values)
             throws SQLException {
         try {
@@ -522,7 +540,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         }
     }
 
-    /** The number that is answered first; null where there is no row. */
+    /** The first number in the result; null if there is no row. */
     private static @Nullable Long number(Connection connection, Shard shard, String sql, Object... values)
             throws SQLException {
         try (PreparedStatement statement = prepare(connection, shard, sql, values)) {
@@ -592,7 +610,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         }
     }
 
-    /** Nobody needs to wait for this: what was decided is decided. */
+    /** Makes the reservation final, in the background. Nobody needs to wait for this: the decision is already made. */
     @Override
     public void own(Account account, long member, String token) {
         later(
@@ -662,7 +680,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                         member));
     }
 
-    /** Writes down again that a member has an account, by the token that bound it; returns false where somebody else has it. */
+    /** Records again that a member has an account, by the token that bound it; returns false if another member has the account. */
     public boolean restore(Account account, long member) throws ShardException {
         Shard shard = settings.shards().ofMember(member);
         String token = ask(
@@ -696,12 +714,12 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return true;
     }
 
-    /** Until {@link #unlock} nobody is told whose this account is. */
+    /** Locks an account: until {@link #unlock}, nobody is told its owner. */
     public void lock(Account account) throws ShardException {
         changeOwner(account, "settled=" + LOCKED + " WHERE");
     }
 
-    /** Does nothing where it isn't locked. */
+    /** Unlocks an account; does nothing if it isn't locked. */
     public void unlock(Account account) throws ShardException {
         changeOwner(account, "settled=1 WHERE settled=" + LOCKED + " AND");
     }
@@ -712,7 +730,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         Object unused = ask(shard, connection -> change(connection, shard, sql, account.platform(), account.name()));
     }
 
-    /** Whether an audit has {@link #lock locked} it. */
+    /** Whether an audit has {@link #lock locked} the account. */
     public boolean locked(Account account) throws ShardException {
         return !pairs(
                         settings.shards().ofAccount(account),
@@ -727,7 +745,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return pairs(shard, ALL_LOCKED);
     }
 
-    /** Keeps what an audit has found in the first shard, for people. The same finding again replaces the one before. */
+    /** Stores an audit's finding in the first shard, for operators. A repeated finding replaces the earlier one. */
     public void record(String kind, Account account, long member, boolean mended, String reason) throws ShardException {
         Shard first = settings.shards().shards().get(0);
         Object unused = ask(
@@ -750,7 +768,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return number(connection, shard, LOCK, member);
     }
 
-    /** By which an account was bound to a member, by this table; null where it isn't there. */
+    /** The token that bound an account to a member, according to this table; null if the table has none. */
     private static @Nullable String token(
             Connection connection, Shard shard, String table, long member, Account account) throws SQLException {
         try (PreparedStatement statement = prepare(
@@ -765,7 +783,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         }
     }
 
-    /** Adds that the member changes, and that each copy is behind from here on. */
+    /** Adds statements that raise the member's version, and mark each copy as behind. */
     private Statements raise(Statements before, long member) {
         return tell(
                 before.with("UPDATE {}.member SET version=LAST_INSERT_ID(version+1) WHERE member_id=?", member),
@@ -817,7 +835,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         });
     }
 
-    /** What has kept a token from binding an account. */
+    /** The answer when a token couldn't bind an account, with the reason from the shard. */
     private static Answer before(Connection connection, Shard shard, long member, Account account, String token)
             throws SQLException {
         Long version = version(connection, shard, member, account, token);
@@ -863,7 +881,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         });
     }
 
-    /** Nor for this: who asks again finds nothing left to do. */
+    /**
+     * Notes in the background that the account's shard knows of the unbinding. Nobody needs to wait for this: a repeated request finds
+     * nothing left to do.
+     */
     @Override
     public void heard(long member, Account account, String token) {
         later(settings.shards().ofMember(member), "DELETE FROM {}.given_up WHERE token=?", token);
@@ -897,7 +918,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return version(connection, shard, member, account, token) != null;
     }
 
-    /** Of a member that this token has bound the account to; null where it hasn't. */
+    /** The member's version, if this token has bound the account to the member; otherwise null. */
     private static @Nullable Long version(
             Connection connection, Shard shard, long member, Account account, String token) throws SQLException {
         return number(
@@ -927,7 +948,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         });
     }
 
-    /** Makes a member where there is none of this number; returns its version, or 0 where another token has made it. */
+    /** Creates a member if none has this number. Returns the member's version, or 0 if another token has created it. */
     public long create(long member, String token) throws ShardException {
         Shard shard = settings.shards().ofMember(member);
         Statements all = tell(
@@ -946,7 +967,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         });
     }
 
-    /** Lets a member go on behind this version, which a copy has: it was lost here, and the copy takes nothing older. */
+    /**
+     * Raises a member's version above this version, which a copy has. The shard has lost that version, and the copy takes nothing
+     * older.
+     */
     public void passBy(long member, long version) throws ShardException {
         Shard shard = settings.shards().ofMember(member);
         Object unused = in(shard, connection -> {
@@ -972,7 +996,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     /**
      * A member as a replica near this service has it, which may be seconds old. One try.
      *
-     * @return null where it has none, the settings name no such replicas, or these are busy or silent
+     * @return null if the replica lacks the member, the settings name no such replicas, or the replicas are busy or silent
      */
     public @Nullable Member replicated(long member) throws ShardException {
         Shard shard = settings.shards().ofMember(member);
@@ -1010,7 +1034,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return found.isEmpty() ? null : found.get(0);
     }
 
-    /** Those of these members that there are. */
+    /** The members with these numbers, as far as they exist. */
     public List<Member> members(Collection<Long> members) throws ShardException {
         Map<Shard, List<Long>> byShard = members.stream().collect(Collectors.groupingBy(settings.shards()::ofMember));
         List<Member> found = new ArrayList<>();
@@ -1026,7 +1050,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
             @Nullable String platform,
             @Nullable String account) {}
 
-    /** The same of one shard. */
+    /** The members with these numbers in one shard, as far as they exist. */
     public List<Member> members(Shard shard, List<Long> members) throws ShardException {
         return gathered(ask(shard, connection -> bound(connection, shard, members)));
     }
@@ -1064,7 +1088,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
 
     // Whole shards.
 
-    /** The next members behind this one, by number. */
+    /** The next members after the given member, by number. */
     public List<Version> members(Shard shard, long member, int most) throws ShardException {
         return versions(
                 shard,
@@ -1112,7 +1136,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                 most);
     }
 
-    /** An outlet has nothing older than these. */
+    /** Notes that an outlet has nothing older than these versions. */
     public void told(Shard shard, String outlet, List<Version> members) throws ShardException {
         List<Object> values = new ArrayList<>(List.of(outlet));
         members.forEach(one -> values.add(one.member()));
@@ -1128,7 +1152,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                         values.toArray()));
     }
 
-    /** An outlet may have lost what it was told in the last so many seconds. */
+    /** Queues the members that changed in the last so many seconds for an outlet again, since it may have lost them. */
     public void tellAgain(Shard shard, String outlet, int seconds) throws ShardException {
         tellAgain(
                 shard,
@@ -1139,7 +1163,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                         seconds));
     }
 
-    /** An outlet lacks nobody knows what. */
+    /** Queues all members of the shard for an outlet, since nobody knows which of them it lacks. */
     public void tellAll(Shard shard, String outlet) throws ShardException {
         List<Version> page = members(shard, 0, PAGE);
         while (!page.isEmpty()) {
@@ -1172,7 +1196,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                 connection -> list(connection, shard, row -> new Version(row.getLong(1), row.getLong(2)), sql, values));
     }
 
-    /** Reservations that are older than so many seconds, but for the first ones: their requests have died. */
+    /** Reservations that are older than so many seconds: their requests have died. The given number of first rows is skipped. */
     public List<Pair> abandoned(Shard shard, int seconds, int but, int most) throws ShardException {
         return pairs(
                 shard,
@@ -1183,7 +1207,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                 most);
     }
 
-    /** What members gave up so many seconds ago, but for the first ones, and the accounts' shards haven't heard of: the requests have died. */
+    /**
+     * Accounts that members gave up over so many seconds ago, unknown to the accounts' shards: their requests have died. The given
+     * number of first rows is skipped.
+     */
     public List<Pair> givenUp(Shard shard, int seconds, int but, int most) throws ShardException {
         return pairs(
                 shard,
@@ -1194,7 +1221,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                 most);
     }
 
-    /** The next bindings behind this place, by member and platform. */
+    /** The next bindings after the given member and platform, in that order. */
     public List<Pair> bindings(Shard shard, long member, String platform, int most) throws ShardException {
         return pairs(
                 shard,
@@ -1218,7 +1245,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                 most);
     }
 
-    /** Whose these accounts of one shard are; those that are nobody's are missing. */
+    /** The owners of these accounts of one shard; accounts without an owner are left out. */
     public Map<Account, Long> owners(Shard shard, List<Account> accounts) throws ShardException {
         List<Object> values = new ArrayList<>();
         accounts.forEach(account -> values.addAll(List.of(account.platform(), account.name())));
@@ -1231,7 +1258,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                 .collect(Collectors.toMap(Pair::account, Pair::member));
     }
 
-    /** Those of these, of members of one shard, whom the account is bound to, by whichever token. */
+    /** The given pairs whose account is bound to their member, by any token. All members belong to one shard. */
     public Set<Pair> bound(Shard shard, List<Pair> pairs) throws ShardException {
         List<Object> values = new ArrayList<>();
         pairs.forEach(
@@ -1260,10 +1287,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                         values));
     }
 
-    /** An account of this shard that members have given up, how many they are, and one of them. */
+    /** An account of this shard that members have given up, with the number of those members and one of them. */
     public record Former(Account account, int members, long member) {}
 
-    /** Drops who gave accounts up more than {@value #FORMER_DAYS} days ago. */
+    /** Drops the former members that gave accounts up more than {@value #FORMER_DAYS} days ago. */
     public void forgetFormer(Shard shard) throws ShardException {
         int forgotten = PAGE;
         while (forgotten == PAGE) {
@@ -1294,7 +1321,7 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
                         most));
     }
 
-    /** Drops what became of tokens a day ago, by when clients have given up; returns how many. */
+    /** Drops the outcomes of tokens older than a day, by when clients have given up; returns their number. */
     public int forgetTokens(Shard shard, int most) throws ShardException {
         return ask(
                 shard,
@@ -1303,9 +1330,9 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
     }
 
     /**
-     * Where what concerns all shards is kept.
+     * The place for data that concerns all shards.
      *
-     * @param source its connections
+     * @param source the connections to that place
      */
     public record Home(DataSource source, String schema) {}
 
@@ -1315,13 +1342,13 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return new Home(group(first.group()).pool, first.schema());
     }
 
-    /** Changes a shard past all rules. */
+    /** Changes a shard, bypassing all rules. */
     public void damage(Shard shard, String sql, Object... values) throws ShardException {
         Object unused = ask(shard, connection -> change(connection, shard, sql, values));
     }
 
     /**
-     * Changes nothing.
+     * Checks the shard's buckets; changes nothing.
      *
      * @throws SettingsException where the shard was made for other buckets than the settings give it
      */

@@ -18,27 +18,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings one copy what it lacks of the stream, and tells it how far it is. It asks the copy each time: one that has failed over, was emptied or
- * is fed by somebody else is where it says. One thread, its own.
+ * Feeds one copy the messages of the stream that it lacks, and tells the copy how far it has got. The feed asks the copy for its
+ * position each time. So a copy that has failed over, was emptied or is fed by another process goes on from the position that it
+ * reports. A feed has one thread of its own.
  */
 public final class Feed implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Feed.class);
     private static final int AT_ONCE = 500;
 
-    /** The arbiter waits for two of these in a planned switch, and must hear something each second. */
+    /**
+     * The pause after a step that has left nothing to read. The arbiter waits for two pauses in a planned switch, and must hear
+     * something each second.
+     */
     public static final Duration PAUSE = Duration.ofMillis(200);
 
     private static final long FAILED_PAUSE_NANOS = 500_000_000;
     private static final long FILL_NANOS = 300_000_000_000L;
     private static final long END_MILLIS = 5_000;
 
-    /** Hears of a copy that lacks messages which the brokers have no more. */
+    /** Handles a copy that lacks messages which the brokers no longer have. */
     public interface Gap {
         /**
-         * Has seen to it that the copy gets everything in another way; until this returns the copy reads no further.
+         * Arranges that the copy gets everything in another way. The copy reads no further until this method returns.
          *
-         * @param begins it has had nothing of the stream yet
-         * @return whether it gets everything, and not only goes on without what is missing
+         * @param begins true if the copy has had nothing from the stream yet
+         * @return true if the copy gets everything; false if it only goes on without the missing messages
          */
         boolean fill(String copy, boolean begins) throws CopyException;
     }
@@ -52,16 +56,16 @@ public final class Feed implements AutoCloseable {
     private volatile boolean running = true;
     private String problem = "";
 
-    /** When everything was last sent to it in another way. */
+    /** The time at which everything was last sent to the copy in another way. */
     private long filledNanos = System.nanoTime() - FILL_NANOS - 1;
 
-    /** Parts of which the next message is there, as far as the last step knows. */
+    /** The parts whose next message is still on the brokers, as far as the last step knows. */
     private final Set<String> begun = new HashSet<>();
 
     /**
-     * Begins at once, on a thread that the caller's makes.
+     * Starts a feed at once, on a thread that the caller's thread creates.
      *
-     * @param pause after a step that has left nothing to read: see {@link #PAUSE}
+     * @param pause the pause after a step that has left nothing to read: see {@link #PAUSE}
      */
     public static Feed start(String name, Topic topic, Copy copy, Gap gap, Duration pause) {
         Feed feed = new Feed(name, topic, copy, gap, pause);
@@ -69,7 +73,7 @@ public final class Feed implements AutoCloseable {
         return feed;
     }
 
-    /** Only steps when it is told to. */
+    /** Creates a feed that takes a step only when it is told to. */
     Feed(String name, Topic topic, Copy copy, Gap gap, Duration pause) {
         this.pauseNanos = pause.toNanos();
         this.name = name;

@@ -29,8 +29,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A topic of RocketMQ. A message is a document: its key is the id, its property {@value #VERSION} the version, its body JSON. Whoever reads says
- * from where, so the brokers remember nobody's place. Messages may come twice, and in any order. For any thread.
+ * A topic of RocketMQ. A message is a document: its key is the id, its property {@value #VERSION} the version, its body JSON. Each
+ * reader gives the position to read from, so the brokers remember no positions. Messages may come twice, and in any order. For any
+ * thread.
  */
 // The other consumer reads ahead and keeps places of its own, which would be wrong after a copy has lost something.
 @SuppressWarnings("deprecation")
@@ -42,19 +43,19 @@ public final class RocketStream implements Outlet, Topic, AutoCloseable {
     private static final int SEND_MILLIS = 1_000;
     private static final int READ_MILLIS = 3_000;
 
-    /** Routes are 30 s old otherwise, and so long a new master among the brokers isn't found. */
+    /** The interval at which routes are refreshed. By default they may be 30 s old, and a new master broker isn't found for that long. */
     private static final int ROUTES_MILLIS = 500;
 
-    /** All copies of a process share an answer for so long. */
+    /** How long all copies of a process share one answer about the ends of the parts. */
     private static final long ENDS_NANOS = 100_000_000;
 
-    /** A new part is found so late at most. */
+    /** The longest time until a new part is found. */
     private static final long PARTS_NANOS = 5_000_000_000L;
 
     private static final int QUEUES = 4;
     private static final int REMEMBERED = 100_000;
 
-    /** Below the brokers' limit of 4 MB for all that is sent at once. */
+    /** The most messages in one batch. This stays below the brokers' limit of 4 MB for a batch. */
     private static final int AT_ONCE = 500;
 
     private interface Request<T> {
@@ -65,7 +66,7 @@ public final class RocketStream implements Outlet, Topic, AutoCloseable {
     private final DefaultMQProducer producer;
     private final DefaultMQPullConsumer consumer;
 
-    /** What this process has sent, the newest only: so it needn't be sent again. */
+    /** The versions that this process has sent, the newest only, so that they needn't be sent again. */
     private final Map<String, Long> sent = new LinkedHashMap<>();
 
     private volatile Map<String, MessageQueue> parts = Map.of();
@@ -73,7 +74,7 @@ public final class RocketStream implements Outlet, Topic, AutoCloseable {
     private Ends ends = new Ends(Map.of(), 0);
     private long endsNanos = System.nanoTime();
 
-    /** Connects to nobody yet. */
+    /** Creates the stream without connecting yet. */
     public RocketStream(MemberSettings.Stream settings) throws CopyException {
         this.topic = settings.topic();
         String servers = settings.nameServers().stream().map(Endpoint::toString).collect(Collectors.joining(";"));
@@ -112,8 +113,8 @@ public final class RocketStream implements Outlet, Topic, AutoCloseable {
     }
 
     /**
-     * Makes the topic where it is missing; one that is there keeps its queues, of which somebody may have made more. Copies should know of it some
-     * seconds before its first message.
+     * Creates the topic if it is missing. An existing topic keeps its queues, since somebody may have added more. Copies should know of
+     * the topic some seconds before its first message.
      */
     public void create() throws CopyException {
         if (exists()) {
@@ -170,7 +171,7 @@ public final class RocketStream implements Outlet, Topic, AutoCloseable {
         return message;
     }
 
-    /** What this process has sent. */
+    /** The versions that this process has sent. */
     @Override
     public Map<String, Long> versions(Collection<String> members) {
         Map<String, Long> versions = new TreeMap<>();
@@ -185,7 +186,7 @@ public final class RocketStream implements Outlet, Topic, AutoCloseable {
         return versions;
     }
 
-    /** Not asked for longer ago than a copy's feed rests. */
+    /** The ends of the parts. The answer is never older than the pause of a copy's feed. */
     @Override
     public synchronized Ends ends() throws CopyException {
         long now = System.nanoTime();

@@ -5,31 +5,31 @@ import java.util.Map;
 import org.haarbiter.member.copies.CopyException;
 import org.haarbiter.member.copies.Entry;
 
-/** Messages in the order of their parts, for whoever knows his own place in each. For any thread. */
+/** A topic: messages in order within each part, for readers that keep their own position in each part. For any thread. */
 public interface Topic {
     /**
-     * How many messages each part has had.
+     * The number of messages that each part has had.
      *
-     * @param millis the wall clock before anybody was asked: no message from before it is missing here
+     * @param millis the wall clock before the ends were asked for: every earlier message is counted here
      */
     record Ends(Map<String, Long> parts, long millis) {}
 
     /**
      * Messages of one part.
      *
-     * @param next where to go on: as many messages, from the first on, are behind
+     * @param next the position to go on from: the number of messages, counted from the first, that lie before it
      */
     record Messages(List<Entry> entries, long next) {}
 
     /** How many messages each part has had. */
     Ends ends() throws CopyException;
 
-    /** How many messages a part has had, asked anew. */
+    /** The number of messages that a part has had, freshly queried. */
     long end(String part) throws CopyException;
 
-    /** How many messages of a part are there no more, as happens after some days. */
+    /** The number of messages that a part has dropped, as happens after some days. */
     long dropped(String part) throws CopyException;
 
-    /** The next messages of a part behind so many; none where there are none yet. */
+    /** The next messages of a part after a position; empty if there are none yet. */
     Messages after(String part, long position, int most) throws CopyException;
 }

@@ -1,4 +1,4 @@
-/** Brings changes to the copies, however long these are away. */
+/** Brings changes to the copies, however long a copy is away. */
 @NullMarked
 package org.haarbiter.member.stream;
 

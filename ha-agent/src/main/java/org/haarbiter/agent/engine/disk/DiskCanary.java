@@ -36,7 +36,7 @@ public final class DiskCanary implements AutoCloseable {
     private final Thread thread;
     private volatile boolean closed;
 
-    /** When the write that is under way began; 0 while there is none. */
+    /** The start time of the write that is under way; 0 while there is none. */
     private volatile long beganNanos;
 
     private volatile boolean worked;
@@ -45,7 +45,7 @@ public final class DiskCanary implements AutoCloseable {
 
     private volatile @Nullable String asRoot;
 
-    /** What is wrong with the disk. */
+    /** A fault of the disk. */
     public record Trouble(ServerState state, String detail) {}
 
     /** Nothing is written before {@link #start}. */
@@ -57,12 +57,12 @@ public final class DiskCanary implements AutoCloseable {
         thread.setDaemon(true);
     }
 
-    /** Writes from now on. */
+    /** Starts the periodic writes. */
     public void start() {
         thread.start();
     }
 
-    /** What is wrong now; null where nothing is. */
+    /** The disk's current fault; null if there is none. */
     public @Nullable Trouble trouble() {
         long began = beganNanos;
         long millis = began == 0 ? 0 : (System.nanoTime() - began) / 1_000_000;
@@ -81,7 +81,7 @@ public final class DiskCanary implements AutoCloseable {
         return unavailable;
     }
 
-    /** A note for an operator where root writes into the directory of somebody who may put links there; null otherwise. */
+    /** A note for an operator if the agent writes as root into the directory of a user who may put links there; null otherwise. */
     public @Nullable String asRoot() {
         return asRoot;
     }
@@ -126,8 +126,8 @@ public final class DiskCanary implements AutoCloseable {
     }
 
     /**
-     * The file is made anew each time: overwriting an old one needs no room, and would succeed on a full disk. Where another
-     * process has made it in between (a check of the host, an agent that ends), that says nothing against the disk.
+     * Writes the canary file anew each time: overwriting an old file needs no room, and would succeed on a full disk. If another process
+     * (a host check, an ending agent) has created the file in between, that is no fault of the disk.
      */
     private void write() throws IOException {
         try (FileChannel channel = Durable.anew(file)) {

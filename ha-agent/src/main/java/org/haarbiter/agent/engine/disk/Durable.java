@@ -13,14 +13,14 @@ import java.nio.file.StandardOpenOption;
 public final class Durable {
     private Durable() {}
 
-    /** The names in the directory. */
+    /** Flushes the directory's entries to disk. */
     public static void directory(Path directory) throws IOException {
         try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
             channel.force(true);
         }
     }
 
-    /** The file's content. */
+    /** Flushes the file's content to disk. */
     public static void file(Path file) throws IOException {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
             channel.force(true);
@@ -28,10 +28,10 @@ public final class Durable {
     }
 
     /**
-     * Makes an empty file in the place of whatever has that name. Where the directory is another user's, that may be a link to a file that
+     * Creates an empty file in place of whatever has that name. In another user's directory, the old entry may be a link to a file that
      * only the agent may write.
      *
-     * @throws java.nio.file.FileAlreadyExistsException where somebody has made another in between
+     * @throws java.nio.file.FileAlreadyExistsException if somebody has created another file in between
      */
     public static FileChannel anew(Path file) throws IOException {
         Files.deleteIfExists(file);

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The directories that a server writes to beside its data directory, as far as they are on disks of their own. One that every commit
- * needs has a canary; of the others only the room is looked at. Threads: any.
+ * Watches the directories that a server writes to besides its data directory, if they are on other disks. A directory that every
+ * commit needs gets a canary; the others are only checked for free space. Threads: any.
  */
 public final class OtherDisks implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OtherDisks.class);
@@ -35,10 +35,10 @@ public final class OtherDisks implements AutoCloseable {
     }
 
     /**
-     * Says where the server writes; asked for twice, it changes nothing.
+     * Sets the directories that the server writes to; repeating the call changes nothing.
      *
-     * @param needed by each commit
-     * @param others needed by some work only
+     * @param needed the directories that every commit needs
+     * @param others the directories that only some work needs
      */
     public synchronized void watch(Set<Path> needed, Set<Path> others) {
         looked = others.stream().filter(this::apart).toList();
@@ -68,7 +68,7 @@ public final class OtherDisks implements AutoCloseable {
         }
     }
 
-    /** What is wrong now with a disk that every commit needs; null where nothing is. */
+    /** The current fault of a disk that every commit needs; null if there is none. */
     public DiskCanary.@Nullable Trouble trouble() {
         for (DiskCanary canary : canaries.values()) {
             DiskCanary.Trouble trouble = canary.trouble();
@@ -79,7 +79,7 @@ public final class OtherDisks implements AutoCloseable {
         return null;
     }
 
-    /** What else is wrong, a sentence each. It reads tables of the system: not for every look. */
+    /** The other disk problems, one sentence each. This reads tables of the operating system, so don't call it for every probe. */
     public List<String> problems() {
         List<String> found = new ArrayList<>();
         // A canary that may not write there, as in a unit with few ReadWritePaths, leaves the room to be looked at.

@@ -12,13 +12,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Says, over crashes of the agent, its server and their machine, that the server's data isn't whole: a server whose rebuild was
- * interrupted is empty, starts without complaint and looks like a new one. Read by any thread, changed by one.
+ * A marker that says the server's data is incomplete; it survives crashes of the agent, the server and their machine. A server whose
+ * rebuild was interrupted is empty, starts without complaint and looks like a new one. Any thread may read the marker; one thread
+ * changes it.
  */
 public final class RebuildMarker {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildMarker.class);
 
-    /** Stands for a donor where no rebuild has begun. */
+    /** The donor value for a log reset, when no rebuild has begun. */
     private static final String RESET = "log-reset";
 
     private final Path directory;
@@ -26,14 +27,14 @@ public final class RebuildMarker {
     private volatile @Nullable Note note;
 
     /**
-     * What it says.
+     * The marker's content.
      *
-     * @param donor as an endpoint; a file that can't be read says so here
-     * @param before names the last copy that the server had completed before
+     * @param donor the donor, as an endpoint; a placeholder if the file can't be read
+     * @param before identifies the last copy that the server had completed before
      */
     public record Note(String donor, String before) {}
 
-    /** Reads what an earlier agent has left. */
+    /** Reads the marker that an earlier agent has left, if any. */
     public RebuildMarker(Path stateDirectory) {
         this.directory = stateDirectory;
         this.file = stateDirectory.resolve("rebuilding");
@@ -53,12 +54,12 @@ public final class RebuildMarker {
         }
     }
 
-    /** What it says; null where it isn't there. */
+    /** The marker's content; null if there is no marker. */
     public @Nullable Note note() {
         return note;
     }
 
-    /** The server has its data, which parted from the group's when its log was reset. */
+    /** True if the server still has its data, but that diverged from the group's when the server's log was reset. */
     public boolean logReset() {
         Note present = note;
         return present != null && present.donor().equals(RESET);
@@ -78,7 +79,7 @@ public final class RebuildMarker {
                         + " says so)";
     }
 
-    /** Returns when it is on the disk. */
+    /** Writes the marker for a rebuild from this donor. The marker is on disk when the call ends. */
     public void write(Endpoint donor, String before) throws IOException {
         write(donor.toString(), before);
     }
@@ -89,12 +90,12 @@ public final class RebuildMarker {
         note = new Note(donor, before);
     }
 
-    /** The same of a server whose log was reset while it took writes. Returns when it is on the disk. */
+    /** Writes the marker for a server whose log was reset while it took writes. The marker is on disk when the call ends. */
     public void writeReset() throws IOException {
         write(RESET, "?");
     }
 
-    /** The data is whole. */
+    /** Removes the marker: the data is complete. */
     public void remove() throws IOException {
         Files.deleteIfExists(file);
         Durable.directory(directory);

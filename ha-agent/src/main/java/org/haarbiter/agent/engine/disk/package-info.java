@@ -1,4 +1,4 @@
-/** What engines have in common on the disks of their hosts. */
+/** Disk handling that the engines share. */
 @NullMarked
 package org.haarbiter.agent.engine.disk;
 

@@ -6,18 +6,20 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * How far the cluster has applied its message stream, by the documents that the stream's consumer keeps: one for each partition, with
- * {@code position}, the newest message that is applied, and {@code end}, the newest that there was when it last asked. Confined to one
- * thread.
+ * Tracks how far the cluster has applied its message stream. The stream's consumer keeps one checkpoint document for each partition.
+ * There {@code position} is the newest applied message, and {@code end} the newest message when the consumer last asked. Confined to
+ * one thread.
  */
 final class Checkpoints {
     private static final int SAMPLES = 64;
 
     /**
-     * @param version of the document: another one means that the consumer has written since
-     * @param changedNanos when that was first seen
-     * @param askedNanos when the version before was first seen: whatever the stream held by then is in {@code end}, since the consumer
-     *     has asked for it after it had written that one
+     * The checkpoint of one partition.
+     *
+     * @param version the document's version: a new one means that the consumer has written since
+     * @param changedNanos when this version was first seen
+     * @param askedNanos when the previous version was first seen. All that the stream held by then is in {@code end}, since the consumer
+     *     asked for the end after writing that version
      */
     private record Partition(long position, long end, String version, long changedNanos, long askedNanos) {}
 
@@ -26,17 +28,24 @@ final class Checkpoints {
     private final TreeMap<String, Partition> partitions = new TreeMap<>();
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
 
-    /** From a copy on the node itself where there is one: a node that hangs answers nobody, and may be asked by chance. */
+    /**
+     * The request path for the checkpoints. It prefers a copy on the node itself: another node might be chosen by chance, and might
+     * hang.
+     */
     static String path(ElasticsearchSettings settings) {
         return "/" + settings.checkpointIndex() + "/_mget?preference=_local";
     }
 
-    /** @param ids as JSON strings, with commas between them */
+    /**
+     * The request body that asks for the checkpoint documents.
+     *
+     * @param ids the documents' ids, as JSON strings separated by commas
+     */
     static String request(String ids) {
         return "{\"ids\":[" + ids + "]}";
     }
 
-    /** Documents as {@code _mget} gives them. */
+    /** Takes in the checkpoint documents, as {@code _mget} gives them. */
     void saw(JsonNode docs, long nowNanos) {
         for (JsonNode doc : docs) {
             String name = doc.path("_id").asText();
@@ -66,14 +75,14 @@ final class Checkpoints {
         }
     }
 
-    /** What is applied. */
+    /** The applied position of each partition. */
     String applied() {
         return partitions.entrySet().stream()
                 .map(e -> e.getKey() + ":" + e.getValue().position())
                 .collect(Collectors.joining(","));
     }
 
-    /** What is in the stream, as far as the consumer has said. */
+    /** The stream's end in each partition, as the consumer last reported it. */
     String ends() {
         return partitions.entrySet().stream()
                 .map(e -> e.getKey() + ":" + e.getValue().end())
@@ -87,7 +96,7 @@ final class Checkpoints {
                 .sum();
     }
 
-    /** By how much the oldest message that is left was in the stream before this moment, in ms; 0 where none is left. */
+    /** The lag: how long the oldest unapplied message has been in the stream, in ms; 0 if none is left. */
     long lagMillis(long nowNanos) {
         if (left() == 0) {
             return partitions.isEmpty() ? -1 : 0;
@@ -106,7 +115,7 @@ final class Checkpoints {
         return (nowNanos - since) / 1_000_000;
     }
 
-    /** How long ago the stream's end is known to have been asked for, of every partition, in ms; -1 where it isn't known. */
+    /** The time since the consumer is known to have asked for the end of every partition, in ms; -1 if unknown. */
     long askedMillis(long nowNanos) {
         long oldest = Long.MAX_VALUE;
         for (Partition partition : partitions.values()) {
@@ -115,7 +124,7 @@ final class Checkpoints {
         return oldest == Long.MAX_VALUE || oldest == Long.MIN_VALUE ? -1 : (nowNanos - oldest) / 1_000_000;
     }
 
-    /** How long ago the consumer of every partition has written, in ms; -1 where it never did. */
+    /** The time since the consumer wrote the oldest of the partitions' checkpoints, in ms; -1 if it never wrote one. */
     long heardMillis(long nowNanos) {
         long oldest = Long.MAX_VALUE;
         for (Partition partition : partitions.values()) {

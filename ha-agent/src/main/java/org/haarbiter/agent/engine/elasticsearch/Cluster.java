@@ -11,17 +11,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * A cluster's state as one of its nodes has it.
  *
- * @param uuid the cluster's identity, for ever
- * @param incarnation what an agent has written when the cluster had come up as a whole; empty where none has
+ * @param uuid the cluster's permanent identity
+ * @param incarnation the value that an agent wrote when the whole cluster had come up; empty if no agent has
  * @param elected the id of the elected node; empty while there is none
- * @param term of the newest election that the node knows
- * @param names of its nodes by id
- * @param readOnly it refuses every write, by the order that agents give
- * @param stopped it refuses every write by another order, and this is Elasticsearch's word for that; empty for none
- * @param recovered its metadata is there
+ * @param term the term of the newest election that the node knows
+ * @param names the names of the nodes, by id
+ * @param readOnly true if the cluster refuses every write because of the block that agents set
+ * @param stopped Elasticsearch's description of another block that refuses every write; empty for none
+ * @param recovered true if the cluster's metadata is there
  * @param flooded indices that take no writes since a disk has passed the flood-stage watermark
- * @param blocked indices that refuse writes or reads for another reason, and Elasticsearch's word for that
- * @param unreadable of these, those that refuse reads
+ * @param blocked indices that refuse writes or reads for another reason, each with Elasticsearch's description of it
+ * @param unreadable the blocked indices that refuse reads
  */
 record Cluster(
         String uuid,
@@ -36,18 +36,18 @@ record Cluster(
         TreeMap<String, String> blocked,
         TreeSet<String> unreadable) {
 
-    /** The order that refuses every write, in {@code _cluster/settings}. */
+    /** The setting in {@code _cluster/settings} that blocks every write. */
     static final String READ_ONLY = "cluster.blocks.read_only";
 
-    /** A person's order, which refuses every write as well. */
+    /** The setting by which an operator may block every write, too. */
     static final String READ_ONLY_ALLOW_DELETE = "cluster.blocks.read_only_allow_delete";
 
-    /** Set by an agent, and gone with the last node: see {@link #INITIAL_RECOVERIES}. */
+    /** The setting for the incarnation. An agent sets it, and it vanishes with the last node: see {@link #INITIAL_RECOVERIES}. */
     static final String INCARNATION = "cluster.metadata.ha_arbiter.incarnation";
 
     /**
-     * With 0 of it in {@code elasticsearch.yml} no primary shard comes up before an agent has set more: that is how a cluster starts
-     * fenced, since no setting of that file refuses writes.
+     * The setting by which a cluster starts fenced, since no setting in {@code elasticsearch.yml} refuses writes. If it is 0 in that
+     * file, no primary shard comes up until an agent has raised it.
      */
     static final String INITIAL_RECOVERIES = "cluster.routing.allocation.node_initial_primaries_recoveries";
 
@@ -56,9 +56,9 @@ record Cluster(
     private static final String BLOCK_FLOOD_STAGE = "12";
 
     /**
-     * What to ask for: of the indices only this one, since the state of all may be large.
+     * The request path for the cluster's state. It asks for one index only, since the state of all indices may be large.
      *
-     * @param index any
+     * @param index any index
      */
     static String path(String index) {
         return "/_cluster/state/master_node,nodes,blocks,metadata/" + index
@@ -66,14 +66,14 @@ record Cluster(
                 + "blocks.indices.*.*.description,blocks.indices.*.*.levels,metadata.cluster_coordination.term";
     }
 
-    /** And for this: the state doesn't tell settings. */
+    /** The request path for the cluster's settings, which the state doesn't include. */
     static final String SETTINGS_PATH = "/_cluster/settings?local=true&flat_settings=true&filter_path=transient";
 
     /**
-     * Reads the answers.
+     * Reads the node's answers.
      *
-     * @param settings null where the node doesn't tell them, as while there is no elected one
-     * @param before what was known before; null for nothing
+     * @param settings null if the node doesn't report them, such as while no node is elected
+     * @param before the state that was known before; null for none
      */
     static Cluster of(JsonNode state, @Nullable JsonNode settings, @Nullable Cluster before) {
         String incarnation = settings == null
@@ -125,7 +125,7 @@ record Cluster(
                 unreadable);
     }
 
-    /** Under either order its settings and aliases can't be changed. */
+    /** True if either write block is set: the cluster's settings and aliases can't be changed then. */
     boolean unchangeable() {
         return readOnly || !stopped.isEmpty();
     }

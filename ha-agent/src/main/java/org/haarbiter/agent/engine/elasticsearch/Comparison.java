@@ -15,9 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whether this cluster holds what the primary does: the same indices behind the aliases, for each the number of documents, and a sample of
- * documents with their contents. The stream goes on meanwhile, so what differs is looked at again; only what stays different counts. On a
- * thread of its own.
+ * Checks whether this cluster holds the same data as the primary. It compares the indices behind the aliases, each index's document
+ * count, and the contents of a sample of documents. The stream goes on meanwhile, so differences are checked again, and only lasting
+ * ones count. Runs on a thread of its own.
  */
 final class Comparison {
     private static final Logger LOG = LoggerFactory.getLogger(Comparison.class);
@@ -25,13 +25,13 @@ final class Comparison {
 
     private static final int SAMPLE = 200;
 
-    /** The other cluster may have been broken into, and two answers are held against each other. */
+    /** The size limit of an answer: the other cluster may be compromised, and two answers are compared at a time. */
     private static final int MOST_BYTES = 512 << 10;
 
     private static final long REQUEST_NANOS = 10_000_000_000L;
     private static final long AGAIN_NANOS = 500_000_000;
 
-    /** What the stream has under way is looked at again, for five seconds. */
+    /** The number of tries for a difference that the stream may still resolve; they take five seconds. */
     private static final int TRIES = 25;
 
     private static final long TRY_NANOS = 200_000_000;
@@ -63,7 +63,7 @@ final class Comparison {
         return passed;
     }
 
-    /** A sentence for people. */
+    /** The comparison's progress, as a sentence for an operator. */
     String progress() {
         return progress;
     }
@@ -98,7 +98,7 @@ final class Comparison {
         }
     }
 
-    /** What differs for good; empty for nothing. */
+    /** A description of a lasting difference; empty if there is none. */
     private String difference() throws RestProblem {
         TreeSet<String> indices = indices(settings.address());
         TreeSet<String> there = indices(primary);
@@ -128,7 +128,7 @@ final class Comparison {
         return "";
     }
 
-    /** What a cluster has behind the aliases. */
+    /** The indices behind the aliases in that node's cluster. */
     private TreeSet<String> indices(Endpoint node) throws RestProblem {
         TreeSet<String> indices = Cluster.behind(settings.aliases(), ask(node, "GET", Upkeep.aliasPath(settings), ""));
         indices.remove(settings.checkpointIndex());
@@ -180,7 +180,7 @@ final class Comparison {
                 : ids.size() + " documents of a sample of index " + index + " differ, " + ids.get(0) + " among them";
     }
 
-    /** Which of these documents aren't the same in both. One that alone is too large to be looked at counts as the same. */
+    /** The ids of the documents that differ between the two clusters. A single document that is too large to fetch counts as equal. */
     private List<String> differing(String index, List<String> ids) throws RestProblem {
         try {
             TreeMap<String, JsonNode> here = documents(settings.address(), index, ids);

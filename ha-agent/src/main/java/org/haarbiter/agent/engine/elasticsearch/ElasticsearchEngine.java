@@ -21,9 +21,9 @@ import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine for Elasticsearch 8 and newer. The member is the cluster: the agent beside the node that it has elected carries out what
- * the masters want, the others stand by and kill their node where a cluster without an elected one must take no writes. A primary
- * cluster is open to clients; every other is closed to them, and fed by the consumer of a message stream.
+ * The engine for Elasticsearch 8 and newer. The member is the cluster: the agent beside the elected node carries out the masters'
+ * orders. The other agents stand by, and kill their node if a cluster without an elected node must take no writes. A primary cluster
+ * is open to clients; every other is closed to them, and fed by the consumer of a message stream.
  */
 public final class ElasticsearchEngine implements Engine {
     private static final Traits TRAITS = new Traits("elasticsearch", PositionKind.STREAM_OFFSETS, true);
@@ -36,9 +36,9 @@ public final class ElasticsearchEngine implements Engine {
     private volatile @Nullable DeathListener listener;
 
     /**
-     * Connects at the first look.
+     * Creates the engine, which connects at the first probe.
      *
-     * @throws org.haarbiter.settings.SettingsException where the certificates can't be used
+     * @throws org.haarbiter.settings.SettingsException if the certificates can't be used
      */
     public ElasticsearchEngine(ElasticsearchSettings settings) {
         Rest rest = new Rest(settings.user(), settings.password(), settings.ca());
@@ -50,7 +50,7 @@ public final class ElasticsearchEngine implements Engine {
         watch.onDeath(this::died);
     }
 
-    /** The process's instance is only a part of what looks name. */
+    /** Reports the death under the last probe's instance name, of which the process's instance is only a part. */
     private void died(String instance, String evidence) {
         DeathListener told = listener;
         Observation last = looks.watched().last();
@@ -120,7 +120,7 @@ public final class ElasticsearchEngine implements Engine {
                 + " acknowledgements: a cluster of Elasticsearch waits for no other cluster");
     }
 
-    /** What a cluster holds beyond the stream stays in it: the stream's messages replace only what they are about. */
+    /** Saves nothing. Data beyond the stream stays in the cluster, since each message replaces only the data that it is about. */
     @Override
     public @Nullable Surplus keepSurplus(String primaryPosition, Path directory, Duration limit) {
         return null;

@@ -6,19 +6,19 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How to reach the node beside the agent, and what of its cluster belongs to the group.
+ * The settings for reaching the node beside the agent, and the parts of its cluster that belong to the group.
  *
  * @param address where the node serves clients, and the agent
- * @param user the agent's account; null where the cluster has no security
- * @param password its password; null as above
- * @param ca certificates of those who may issue the nodes' certificates, in PEM; null where nodes speak HTTP without TLS
+ * @param user the agent's account; null if the cluster has no security
+ * @param password the account's password; null as above
+ * @param ca the certificates of the authorities that may issue the nodes' certificates, in PEM; null if nodes speak HTTP without TLS
  * @param aliases the names through which clients write: closed on every cluster but the primary. The stream's consumer writes to the
  *     indices behind them. At least one
- * @param checkpointIndex where the stream's consumer writes down how far it is, a document for each partition
+ * @param checkpointIndex the index in which the stream's consumer records its position, a document for each partition
  * @param hungMillis the node counts as hung when it has answered nothing for so long, at least 100 ms
  * @param electionMillis a cluster without an elected node for so long counts as hung, at least 100 ms
- * @param watchMillis how often the process is looked at, 1 to 1000 ms
- * @param proving the agent proves to the masters who it is, so that its cluster should be as careful
+ * @param watchMillis how often the process is checked, 1 to 1000 ms
+ * @param proving true if the agent authenticates itself to the masters, so that its cluster should be as careful
  */
 public record ElasticsearchSettings(
         Endpoint address,
@@ -49,7 +49,7 @@ public record ElasticsearchSettings(
         }
     }
 
-    /** Without the password. */
+    /** A description without the password. */
     @Override
     public String toString() {
         return (user == null ? "" : user + " at ") + address;

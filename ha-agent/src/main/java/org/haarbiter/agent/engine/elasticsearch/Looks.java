@@ -33,7 +33,7 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
     /** The stream's consumer has to give a sign of life at least this often. */
     static final long STREAM_PATIENCE_MILLIS = 5_000;
 
-    /** What one look brought. The last three only of the elected node. */
+    /** The answers of one probe. Only the elected node gives the last three. */
     private record Answers(
             @Nullable JsonNode local,
             Cluster cluster,
@@ -53,10 +53,10 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
 
     private volatile @Nullable Cluster cluster;
 
-    /** The answer to {@code _alias} of the newest look; null while another node is elected. */
+    /** The newest probe's answer to {@code _alias}; null while another node is elected. */
     private volatile @Nullable JsonNode aliases;
 
-    /** Whom the cluster was told to follow; null where nobody has told it yet. */
+    /** The source that the cluster was told to follow; null if it hasn't been told yet. */
     private volatile @Nullable Endpoint source;
 
     private volatile boolean acknowledging = true;
@@ -83,7 +83,7 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         return watched;
     }
 
-    /** As it was last seen; null before the first look. */
+    /** The cluster's state as last seen; null before the first probe. */
     @Nullable
     Cluster cluster() {
         return cluster;
@@ -309,7 +309,7 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
                 + Cluster.READ_ONLY_ALLOW_DELETE + " takes that back)";
     }
 
-    /** Why indices refuse writes though neither their shards are missing nor everything is refused by order. */
+    /** The reasons why indices refuse writes, other than missing shards and the agents' own write block. */
     private List<String> refusals(Cluster now, TreeSet<String> served, boolean open) {
         TreeSet<String> ours = new TreeSet<>(served);
         ours.add(settings.checkpointIndex());

@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries commands out. What closes a cluster to clients is that the aliases through which they write have no index to write to: that is
- * one change of the cluster's state, is kept by it, and holds nobody up who writes to the indices behind, as the stream's consumer
- * does. A fence adds the order that refuses every write.
+ * Carries out commands. A cluster is closed to clients by leaving their aliases without a write index. That is one change of the
+ * cluster's state, and the cluster keeps it. It doesn't hold up the stream's consumer, which writes to the indices behind the
+ * aliases. A fence adds the block that refuses every write.
  */
 final class Orders {
     private static final Logger LOG = LoggerFactory.getLogger(Orders.class);
@@ -33,10 +33,13 @@ final class Orders {
     private static final int FORBIDDEN = 403;
     private static final Pattern NUMBER = Pattern.compile("[0-9]+");
 
-    /** Of an index, in bytes: Elasticsearch takes no longer one. */
+    /** The longest index name that Elasticsearch accepts, in bytes. */
     private static final int LONGEST_NAME = 255;
 
-    /** One at a time: under the order OpenSearch takes no request with two settings. */
+    /**
+     * The request bodies that lift an operator's write block. Each has one setting: under the block, OpenSearch takes no request with
+     * two.
+     */
     private static final List<String> OTHER_ORDER_ENDS = List.of(
             "{\"persistent\":{\"" + Cluster.READ_ONLY_ALLOW_DELETE + "\":null}}",
             "{\"transient\":{\"" + Cluster.READ_ONLY_ALLOW_DELETE + "\":null}}");
@@ -57,7 +60,7 @@ final class Orders {
         this.watch = watch;
     }
 
-    /** The body that gives the order to refuse every write, or takes it back. */
+    /** The request body that sets or lifts the block on every write. */
     static String readOnly(boolean wanted) {
         return "{\"persistent\":{\"" + Cluster.READ_ONLY + "\":" + (wanted ? "true" : "null") + "}}";
     }
@@ -114,13 +117,17 @@ final class Orders {
                 deadline);
     }
 
-    /** By what an index is sorted so that its numbers count: a rollover of {@code orders-1} makes {@code orders-000002}. */
+    /** The sort key that orders index names by their numbers: a rollover of {@code orders-1} makes {@code orders-000002}. */
     private static String byNumbers(String index) {
         return NUMBER.matcher(index)
                 .replaceAll(number -> "0".repeat(LONGEST_NAME - number.group().length()) + number.group());
     }
 
-    /** @param byAll a change of the cluster's state that every node must have heard of in time */
+    /**
+     * Sends a change of the cluster's state.
+     *
+     * @param byAll true if every node must have heard of the change in time
+     */
     private static void change(
             ElasticsearchSettings settings,
             Rest rest,
@@ -200,7 +207,7 @@ final class Orders {
         watch.kill(node.process(), "the cluster couldn't be told in time to take no writes: " + problem);
     }
 
-    /** What was last seen may be older than the order that is in the way. */
+    /** Fetches the cluster's state anew: the last probe may be older than the block that is in the way. */
     private Cluster now(long deadline) throws RestProblem {
         return Cluster.of(
                 rest.ask(settings.address(), "GET", Cluster.path(settings.checkpointIndex()), "", deadline),
@@ -209,10 +216,10 @@ final class Orders {
     }
 
     /**
-     * Refuses new writes. Those that are under way needn't be waited for: clients put a write into the stream before they send it here, so
-     * whoever asks for the stream's end from now on hears of all that this cluster may still acknowledge.
+     * Refuses new writes, without waiting for those under way. Clients put a write into the stream before they send it here. So from now
+     * on the stream's end includes all that this cluster may still acknowledge.
      *
-     * @return what is known now; null where nothing was before
+     * @return the updated observation; null if there was none before
      */
     @Nullable
     Observation drain(long deadline) throws EngineException {
@@ -237,7 +244,7 @@ final class Orders {
         }
     }
 
-    /** Nothing that was let in before is under way any more: what the nodes do now that began then is waited for. */
+    /** Waits until all writes that were admitted before this call have ended on the nodes. */
     private void awaitQuiet(long deadline) throws RestProblem {
         TreeSet<String> left = writes(deadline);
         while (!left.isEmpty()) {
@@ -311,7 +318,10 @@ final class Orders {
         looks.follows(null, true);
     }
 
-    /** Under that order aliases can't be changed: where they are open, its end would let clients in at once. */
+    /**
+     * Lifts the agents' write block. Throws if aliases are open: they can't be changed under the block, and lifting it would admit
+     * clients at once.
+     */
     private void endReadOnly(String aim, long deadline) throws EngineException, RestProblem {
         JsonNode present = rest.ask(settings.address(), "GET", Upkeep.aliasPath(settings), "", deadline);
         TreeSet<String> open = Cluster.open(present);

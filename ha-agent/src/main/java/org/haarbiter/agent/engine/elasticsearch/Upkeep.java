@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What no look and no command may wait for: on a thread of its own. */
+/** Does the work that no probe and no command may wait for, on a thread of its own. */
 final class Upkeep implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Upkeep.class);
 
@@ -70,7 +70,7 @@ final class Upkeep implements AutoCloseable {
         });
     }
 
-    /** By wildcards, since a name that isn't there would make an error of the whole answer. */
+    /** The request path for the aliases. It uses wildcards, since one missing name would turn the whole answer into an error. */
     static String aliasPath(ElasticsearchSettings settings) {
         return "/_alias/" + settings.aliases().stream().map(name -> name + "*").collect(Collectors.joining(","));
     }
@@ -86,7 +86,7 @@ final class Upkeep implements AutoCloseable {
         return addresses.get(id);
     }
 
-    /** What the newest check has found. */
+    /** The problems that the newest check has found. */
     List<String> problems() {
         Comparison running = comparison;
         if (running == null || running.passed()) {
@@ -97,20 +97,20 @@ final class Upkeep implements AutoCloseable {
         return all;
     }
 
-    /** Why the cluster mustn't be promoted by itself, as the newest check has found. */
+    /** The reasons why the cluster mustn't be promoted automatically, from the newest check. */
     List<String> obstacles() {
         return obstacles;
     }
 
-    /** What the indices hold, as the newest check has found. */
+    /** Figures on the indices' contents, from the newest check. */
     List<String> figures() {
         return figures;
     }
 
     /**
-     * Which primary shards have no node, to follow a sentence that they are missing; empty until that is known.
+     * The primary shards that have no node, as text to append to a sentence about missing shards; empty until they are known.
      *
-     * @param missing whether there are any now
+     * @param missing whether any shards are missing now
      */
     String missingShards(boolean missing) {
         shardsMissing = missing;
@@ -118,20 +118,20 @@ final class Upkeep implements AutoCloseable {
         return missingShards;
     }
 
-    /** The same for the node with the fullest disk, where writes are refused since one is too full. */
+    /** The node with the fullest disk, as text to append when a full disk blocks writes; empty until it is known. */
     String fullestDisk(boolean full) {
         diskFull = full;
         fullestDisk = full ? fullestDisk : "";
         return fullestDisk;
     }
 
-    /** 0 while a cluster that has come back isn't known to hold what the primary does. */
+    /** The cluster's priority: 0 while a cluster that has come back isn't known to hold the primary's data. */
     int priority() {
         Comparison running = comparison;
         return running == null || running.passed() ? Observation.USUAL_PRIORITY : 0;
     }
 
-    /** Compares this cluster with another from now on, until both hold the same; told again, it changes nothing. */
+    /** Starts comparing this cluster with the primary, until both hold the same data. Repeating the call changes nothing. */
     synchronized void compareWith(Endpoint primary) {
         Comparison before = comparison;
         if (before != null && before.primary().equals(primary)) {
@@ -141,7 +141,7 @@ final class Upkeep implements AutoCloseable {
         comparison = new Comparison(settings, rest, primary);
     }
 
-    /** It takes writes itself, is fenced or was restarted: what was compared before says nothing any more. */
+    /** Ends the comparison and drops its result, which is void once the cluster takes writes, is fenced or was restarted. */
     synchronized void compareNoMore() {
         Comparison before = comparison;
         comparison = null;
@@ -150,7 +150,7 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** On the observing thread. */
+    /** Takes in a probe, and starts a check if one is due. Called on the observing thread. */
     void saw(Looks.Attached node, Cluster now) {
         addresses.keySet().retainAll(now.names().keySet());
         boolean unknown = !addresses.keySet().containsAll(now.names().keySet());
@@ -234,7 +234,7 @@ final class Upkeep implements AutoCloseable {
         problems = List.copyOf(found);
     }
 
-    /** Left over from a rolling restart, it shows only when nodes are lost. */
+    /** Reports restricted shard allocation. A rolling restart may leave it behind, and it shows only when nodes are lost. */
     private void allocation(List<String> found) throws RestProblem {
         JsonNode all = ask("GET", "/_cluster/settings?flat_settings=true&filter_path=persistent,transient", "");
         for (String kind : List.of("transient", "persistent")) {
@@ -247,7 +247,7 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** A crash takes from them what they had acknowledged, though the checkpoint says that it is applied. */
+    /** One sentence for each index that loses acknowledged writes in a crash, though the checkpoint says that they are applied. */
     private List<String> forgetfulIndices() throws RestProblem {
         JsonNode all;
         try {
@@ -274,7 +274,7 @@ final class Upkeep implements AutoCloseable {
         return List.copyOf(found);
     }
 
-    /** Of each index behind the aliases, what it counts: another cluster's may be held against it. */
+    /** The counts of each index behind the aliases, which can be compared with another cluster's. */
     private List<String> figuresOf(JsonNode aliases, List<String> found) {
         TreeSet<String> indices = Cluster.behind(settings.aliases(), aliases);
         if (indices.isEmpty()) {
@@ -392,9 +392,11 @@ final class Upkeep implements AutoCloseable {
     }
 
     /**
-     * All nodes were down at once: closed first, and then its shards may come up. On the observing thread of the elected node's agent.
+     * Brings the cluster up after all nodes were down at once: closes it first, then lets its shards come up. Called on the observing
+     * thread of the elected node's agent.
      *
-     * @param inService shards are at work, so no agent has seen it before, or nothing kept them: it isn't touched
+     * @param inService true if shards are already active: no agent has seen the cluster before, or nothing held them back. The cluster
+     *     isn't closed then
      */
     void bringUp(Cluster now, boolean inService) {
         long nanos = System.nanoTime();
@@ -429,8 +431,8 @@ final class Upkeep implements AutoCloseable {
     }
 
     /**
-     * Writes that wait for a shard have found their index through an alias that was open then, and would be let in as soon as the
-     * shard is there: refused once, they are gone.
+     * Rejects the writes that wait for a shard; once refused, they are gone. They found their index through an alias that was open then,
+     * and would be admitted as soon as the shard is there.
      */
     private void turnAwayWhoWaits() throws RestProblem {
         JsonNode aliases = ask("GET", aliasPath(settings), "");
@@ -448,13 +450,17 @@ final class Upkeep implements AutoCloseable {
         return rest.ask(settings.address(), method, path, body, System.nanoTime() + REQUEST_NANOS);
     }
 
-    /** What is done by requests. */
+    /** A task that consists of requests. */
     @FunctionalInterface
     private interface Work {
         void run() throws RestProblem;
     }
 
-    /** @return false where something else is under way */
+    /**
+     * Starts the work on the upkeep thread.
+     *
+     * @return false if other work is under way
+     */
     private boolean run(String what, Work work) {
         if (closed || !busy.compareAndSet(false, true)) {
             return false;

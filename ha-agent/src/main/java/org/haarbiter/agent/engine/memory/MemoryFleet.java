@@ -10,9 +10,9 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Servers that replicate to each other in memory. They behave as a MySQL group with semi-synchronous replication does:
- * they start fenced, number their transactions, stream them to who follows, and make a commit wait for acknowledgements.
- * Thread-safe; one lock for the whole fleet.
+ * Servers that replicate to each other in memory. They behave as a MySQL group with semi-synchronous replication does. They start
+ * fenced, number their transactions, stream them to their replicas, and make a commit wait for acknowledgements. Thread-safe; one
+ * lock for the whole fleet.
  */
 public final class MemoryFleet {
     final ReentrantLock lock = new ReentrantLock();
@@ -36,7 +36,7 @@ public final class MemoryFleet {
         return address == null ? null : servers.get(address);
     }
 
-    /** Those that receive from the server now. Under the lock. */
+    /** The replicas that receive from this source now. Call under the lock. */
     List<MemoryServer> receiversOf(MemoryServer source) {
         List<MemoryServer> receivers = new ArrayList<>();
         for (MemoryServer server : servers.values()) {

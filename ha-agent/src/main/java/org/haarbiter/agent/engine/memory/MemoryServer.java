@@ -9,7 +9,7 @@ import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** One server of a {@link MemoryFleet}. What tests do to it is public; what an agent does goes through {@link MemoryEngine}. */
+/** One server of a {@link MemoryFleet}. The methods for tests are public; an agent acts through {@link MemoryEngine}. */
 public final class MemoryServer {
 
     /** A committed transaction. */
@@ -37,25 +37,25 @@ public final class MemoryServer {
         this.uuid = "00000000-0000-0000-0000-%012d".formatted(number);
     }
 
-    /** Where it is reached. */
+    /** The server's address. */
     public Endpoint address() {
         return address;
     }
 
-    /** Its lasting identity. */
+    /** The server's permanent identity. */
     public String serverId() {
         return uuid;
     }
 
-    /** Sets whom it follows without starting to, as a person does who prepares a replica. */
+    /** Sets the source without starting replication, as an operator does when preparing a replica. */
     public void configureSource(Endpoint newSource) {
         locked(() -> source = newSource);
     }
 
     /**
-     * A client's write: returns when it is acknowledged.
+     * Performs a client's write, and waits until it is acknowledged.
      *
-     * @return false where it was refused, or no acknowledgement came in time: then nobody knows what became of it
+     * @return false if the write was refused, or no acknowledgement came in time: its outcome is unknown then
      */
     public boolean write(String payload, long limitMillis) throws InterruptedException {
         fleet.lock.lock();
@@ -83,7 +83,7 @@ public final class MemoryServer {
                 .count();
     }
 
-    /** What it has committed, in order. */
+    /** The payloads that the server has committed, in order. */
     public List<String> payloads() {
         fleet.lock.lock();
         try {
@@ -93,7 +93,7 @@ public final class MemoryServer {
         }
     }
 
-    /** Ends its process. */
+    /** Ends the server's process. */
     public void kill() {
         List<DeathListener> listeners = new ArrayList<>();
         String instance = instance();
@@ -106,7 +106,7 @@ public final class MemoryServer {
         listeners.forEach(listener -> listener.died(instance, "killed in memory"));
     }
 
-    /** Starts its process again: fenced, with all that it had committed. */
+    /** Restarts the server's process: fenced, with all that it had committed. */
     public void restart() {
         locked(() -> {
             starts++;
@@ -118,22 +118,22 @@ public final class MemoryServer {
         });
     }
 
-    /** Nothing of it runs any more, until {@link #thaw}. */
+    /** Suspends the server until {@link #thaw}. */
     public void freeze() {
         locked(() -> state = ServerState.HUNG);
     }
 
-    /** It goes on where it stopped. */
+    /** Resumes the server where it stopped. */
     public void thaw() {
         locked(() -> state = ServerState.RUNNING);
     }
 
-    /** Cuts it off from the other servers, or joins it to them again. */
+    /** Cuts the server off from the other servers, or connects it to them again. */
     public void cut(boolean isCut) {
         locked(() -> cut = isCut);
     }
 
-    /** Its server process. */
+    /** The name of the server's current process. */
     public String instance() {
         return uuid + "/" + starts;
     }
@@ -151,12 +151,12 @@ public final class MemoryServer {
         return executed;
     }
 
-    /** What it has committed, in order. Under the lock. */
+    /** The transactions that the server has committed, in order. Call under the lock. */
     List<Transaction> history() {
         return history;
     }
 
-    /** Takes over everything that the other holds, and follows nobody. Under the lock. */
+    /** Takes over all data of the other server, and follows no source afterwards. Call under the lock. */
     void become(MemoryServer other) {
         history.clear();
         history.addAll(other.history);

@@ -7,21 +7,22 @@ import org.haarbiter.words.Setup;
 import org.haarbiter.words.Sighting;
 
 /**
- * The accounts of a MySQL or MariaDB server. They are replicated, and all the same a replica may lack one: made while the session logged
- * nothing, or before the replica was loaded. Its clients are refused after a switch then, and a later {@code ALTER USER} stops the replica.
+ * The accounts of a MySQL or MariaDB server. Accounts are replicated, but a replica lacks one that was created without logging, or
+ * before the replica was loaded. That account's clients are then refused after a switch, and a later {@code ALTER USER} stops the
+ * replica.
  */
 final class Accounts {
-    /** Of the server's own host: each server may have others. Nobody reaches a new primary by these. */
+    /** The names of the server's own host. Accounts for them may differ between servers, and no client reaches a new primary by them. */
     private static final List<String> LOCAL = List.of("localhost", "127.0.0.1", "::1");
 
     private final String user;
     private final String replicationUser;
 
-    /** Of the server's own and the distribution's making. */
+    /** The accounts that the server or the distribution creates. */
     private static final List<String> OWN = List.of(
             "root", "mysql", "mysql.infoschema", "mysql.session", "mysql.sys", "mariadb.sys", "debian-sys-maint");
 
-    /** The privileges that no application may have, and what they do. */
+    /** The privileges that no application may have, and their effect. */
     private final List<String> strong;
 
     private final String effect;
@@ -31,15 +32,15 @@ final class Accounts {
     private boolean seesOthers;
     private final TreeMap<String, String> digests = new TreeMap<>();
 
-    /** Accounts of the server's own host, and which of its names each is for. */
+    /** The accounts for the server's own host, each with the host names that it is for. */
     private final TreeMap<String, String> local = new TreeMap<>();
 
-    /** Those that clients' statements may need. */
+    /** The installed components that clients' statements may need. */
     private final TreeMap<String, String> components = new TreeMap<>();
 
     private final boolean mariadb;
 
-    /** Whom a server names as {@code 'name'@'host'}. */
+    /** An account, which a server names as {@code 'name'@'host'}. */
     private record Grantee(String name, String host) {
         static Grantee of(String account) {
             int at = account.lastIndexOf("'@'");
@@ -54,7 +55,7 @@ final class Accounts {
         }
     }
 
-    /** Knows nothing yet. */
+    /** Creates an instance that knows no accounts yet. */
     Accounts(MysqlSettings settings, boolean mariadb) {
         this.mariadb = mariadb;
         this.user = settings.user();
@@ -64,7 +65,7 @@ final class Accounts {
         this.effect = mariadb ? "%s writes on a fenced server" : Sighting.NOTE + "%s can get past a fence";
     }
 
-    /** Its result goes to {@link #read}. A digest of rights doesn't depend on their order. */
+    /** The query for the accounts' rights; its result goes to {@link #read}. A digest of rights doesn't depend on their order. */
     String sql() {
         return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA)))) AS rights,"
                 + " GROUP_CONCAT(IF(TABLE_SCHEMA='' AND PRIVILEGE_TYPE IN ('" + String.join("','", strong)
@@ -74,7 +75,7 @@ final class Accounts {
                 + " each_right GROUP BY GRANTEE ORDER BY GRANTEE";
     }
 
-    /** Where the agent's account sees only itself, that is told. */
+    /** Reads the accounts and their rights. Reports a problem if the agent's account sees only itself. */
     void read(Rows rows, String version) {
         kind = Setup.sqlKind(version);
         for (int i = 0; i < rows.size(); i++) {
@@ -104,8 +105,9 @@ final class Accounts {
     }
 
     /**
-     * For who {@link #seesOthers} only; its results go to {@link #readRoles}. Whoever loads accounts from {@code SHOW GRANTS} loses the roles that are
-     * on at a login, and how one logs in. Passwords aren't compared: no digest of them may travel, and the same one has another salt on each server.
+     * The queries for roles and login methods, only for use if {@link #seesOthers}; their results go to {@link #readRoles}. Loading
+     * accounts from {@code SHOW GRANTS} loses the default roles and the login method. Passwords aren't compared: no digest of them may
+     * travel, and the same password has another salt on each server.
      */
     String rolesSql() {
         return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(WHAT))) FROM (SELECT GRANTEE, CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE,"
@@ -150,7 +152,11 @@ final class Accounts {
         return "CONCAT('''', " + user + ", '''@''', " + host + ", '''')";
     }
 
-    /** @param results of {@link #rolesSql} */
+    /**
+     * Reads the roles and login methods.
+     *
+     * @param results the results of {@link #rolesSql}
+     */
     void readRoles(List<Rows> results) {
         Rows rows = results.get(0);
         for (int i = 0; i < rows.size(); i++) {
@@ -172,7 +178,7 @@ final class Accounts {
         }
     }
 
-    /** The agent's account can read what stands in the database {@code mysql}. */
+    /** True if the agent's account can read the database {@code mysql}. */
     boolean seesOthers() {
         return seesOthers;
     }
@@ -181,7 +187,7 @@ final class Accounts {
         return problems;
     }
 
-    /** What masters compare with the primary's. */
+    /** The setup that the masters compare with the primary's. */
     Setup setup() {
         if (!seesOthers) {
             return Setup.UNKNOWN;

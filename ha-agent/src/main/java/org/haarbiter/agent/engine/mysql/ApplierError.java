@@ -4,15 +4,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An error that has stopped the applier and lasts. Whoever starts the applier again, the agent among others, makes the error
- * vanish for a moment. Confined to one thread.
+ * Tracks a lasting error that has stopped the applier. Restarting the applier, as the agent and others do, hides the error for a
+ * moment. Confined to one thread.
  */
 final class ApplierError {
     private static final long LASTS_NANOS = 1_000_000_000;
     private static final long GONE_NANOS = 5_000_000_000L;
     private static final int LONGEST = 64;
 
-    /** What the servers put before and after what went wrong. Behind "on query" stands the statement, with all that is in it. */
+    /** The text that the servers put before and after the actual error. After "on query" comes the statement, with all its contents. */
     private static final Pattern BEFORE =
             Pattern.compile("(?s)^(Worker \\d+ failed executing transaction [^;]*; |Error ')");
 
@@ -26,9 +26,9 @@ final class ApplierError {
     private String sentence = "";
 
     /**
-     * Takes in a look at replication.
+     * Takes in a probe of replication.
      *
-     * @return why the server can't apply what it has received; null where it can, or where the error has only just come
+     * @return why the server can't apply what it has received; null if it can, or if the error has only just appeared
      */
     @Nullable
     String lasting(@Nullable Replication now, String start, long nanos) {
@@ -49,7 +49,7 @@ final class ApplierError {
         return sentence.isEmpty() || nanos - sinceNanos < LASTS_NANOS ? null : sentence;
     }
 
-    /** What went wrong, without the statement that it happened in. */
+    /** The error's text, without the statement in which it happened. */
     static String essence(String said) {
         String plain = AFTER.matcher(BEFORE.matcher(said).replaceFirst("")).replaceFirst("");
         String line =

@@ -8,9 +8,9 @@ import java.util.regex.Pattern;
 import org.haarbiter.words.Printable;
 
 /**
- * Reads along what a donor sends, and refuses files that no copy has: earlier versions of mbstream write wherever a name leads, and MariaDB
- * reads some files of its data directory as settings. {@code mariadb-backup --stream=mbstream} sends pieces of files, each after a head with its kind
- * and the file's name. For one thread.
+ * Inspects the donor's stream, and refuses files that belong in no copy. Earlier versions of mbstream write wherever a name leads,
+ * and MariaDB reads some files of its data directory as settings. {@code mariadb-backup --stream=mbstream} sends pieces of files,
+ * each after a header with its kind and the file's name. For one thread.
  */
 final class CopiedNames {
     private static final Pattern EXPECTED = Pattern.compile("backup-my\\.cnf|[\\w#@-]+(\\.(\\d+|ibd))?"
@@ -21,17 +21,17 @@ final class CopiedNames {
     private static final int NAME = 14;
     private static final int LONGEST_NAME = 511;
 
-    /** After the name: how long the piece is, where it belongs in the file, and a checksum. */
+    /** The header's bytes after the name: the piece's length, its offset in the file, and a checksum. */
     private static final int OF_PIECE = 20;
 
     private final ByteBuffer head =
             ByteBuffer.allocate(NAME + 2 * LONGEST_NAME + OF_PIECE).order(ByteOrder.LITTLE_ENDIAN);
 
-    /** Of the piece that is under way. */
+    /** The bytes left of the current piece. */
     private long left;
 
     /**
-     * To be called before mbstream gets it.
+     * Checks the received bytes; call this before mbstream gets them.
      *
      * @throws IOException names the file that was refused
      */
@@ -51,7 +51,7 @@ final class CopiedNames {
         }
     }
 
-    /** How long the head is, as far as what is there of it tells. At its end the names are checked. */
+    /** The header's length, as far as the bytes received so far tell. Checks the names once the header is complete. */
     private int headBytes() throws IOException {
         int has = head.position();
         if (has < NAME) {

@@ -7,24 +7,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets a copy of a primary's data end. It ends only between commits; these wait for a replica, and the only one that could acknowledge them may
- * wait for the copy. So the commits under way are let go, once their clients are cut: nobody takes them for acknowledged. One thread, on
- * which the server is also looked at: else a look could find that commits wait for nobody.
+ * Lets a copy of a primary's data finish. A copy ends only between commits, and commits wait for a replica. But the only replica
+ * that could acknowledge them may be waiting for the copy. So the waiting commits are released after their clients are cut: no
+ * client takes them for acknowledged. Use it on the thread that probes the server: otherwise a probe could find that commits wait
+ * for no replica.
  */
 final class CopyJam implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CopyJam.class);
     private static final long LOOK_NANOS = 1_000_000_000;
 
-    /** Most copies end long after a replica was lost for a moment: nobody is cut for that. Who takes a copy gives it up after 15 s. */
+    /**
+     * The time that commits wait before their clients are cut. Most copies outlast the short loss of a replica, which must cut no
+     * client. The recipient gives a copy up after 15 s.
+     */
     private static final long PATIENCE_MILLIS = 5_000;
 
     private static final String ON = "SET GLOBAL rpl_semi_sync_source_enabled=1";
 
-    /** Who takes a copy by MySQL's clone plugin. */
+    /** The query that counts the sessions that take a copy by MySQL's clone plugin. */
     private static final String CLONES =
             "SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_COMMAND='clone'";
 
-    /** The end of a copy by mariadb-backup, for which later commits wait. */
+    /** The query that counts mariadb-backup sessions at the end of their copy, for which later commits wait. */
     private static final String BACKUPS = "SELECT COUNT(*) FROM information_schema.PROCESSLIST"
             + " WHERE STATE LIKE 'Waiting for backup lock%' AND INFO LIKE 'BACKUP STAGE%'";
 
@@ -33,15 +37,15 @@ final class CopyJam implements AutoCloseable {
     private final WriteJam clients;
     private final SwitchedOff switchedOff;
 
-    /** Keeps new commits from beginning while a clone ends. */
+    /** The session whose lock keeps new commits from beginning while a clone ends. */
     private final Line lock;
 
-    /** The lock is there, or will be once the commits under way have ended. */
+    /** True if the lock is held, or will be once the commits under way have ended. */
     private boolean asked;
 
     private boolean held;
 
-    /** Commits may wait for nobody: to be ended before anything else. */
+    /** True while commits may be waiting for no replica; this must be ended before anything else. */
     private volatile boolean off;
 
     private long lookedNanos = System.nanoTime() - LOOK_NANOS;
@@ -54,20 +58,26 @@ final class CopyJam implements AutoCloseable {
         this.lock = new Line(settings);
     }
 
-    /** Before each look: nobody may be told that commits wait for nobody, who let them go here for a moment. */
+    /**
+     * Turns waiting for replicas on again if this class had turned it off. Call it before each probe, which must never report that brief
+     * state.
+     */
     void restore(Line line, ServerProcess server, long deadline) throws SqlProblem {
         if (off) {
             turnOn(line, server, deadline);
         }
     }
 
-    /** Somebody has set anew how many replicas commits wait for, or it is another process. Any thread. */
+    /**
+     * Drops the pending restore, because the number of required acknowledgements was set anew or the server is another process. Any
+     * thread.
+     */
     void forget() {
         off = false;
     }
 
     /**
-     * The server takes writes, and this is how it stands.
+     * Takes in a probe of a server that takes writes, and releases commits if they block a copy.
      *
      * @param waitedMillis how long a commit has waited for a replica
      */
@@ -107,8 +117,8 @@ final class CopyJam implements AutoCloseable {
     }
 
     /**
-     * MySQL lets nobody go who waits for a replica, but all together, and new changes mustn't begin meanwhile. The server has the order to
-     * let commits wait again before the one to let them go: it does that although this agent may end.
+     * Releases all commits that wait for a replica: MySQL can release them only all together, and new changes mustn't begin meanwhile.
+     * The statement that makes commits wait again is sent first, so the server runs it even if this agent ends.
      */
     private void letAllGo(Line line, ServerProcess server, long deadline) throws SqlProblem {
         lock.with(server, deadline, session -> {
@@ -130,7 +140,10 @@ final class CopyJam implements AutoCloseable {
         });
     }
 
-    /** Commits hold up the lock, and new changes wait behind it. False where it is there: then nothing needs to be let go. */
+    /**
+     * True if commits hold up the lock, so that new changes wait behind it. False if the lock is held: no commit needs to be released
+     * then.
+     */
     private boolean isHeldUp(Line line, ServerProcess server, Session session, long deadline) throws SqlProblem {
         String state = "SELECT STATE FROM information_schema.PROCESSLIST WHERE ID=" + session.connectionId();
         while (true) {
@@ -162,7 +175,7 @@ final class CopyJam implements AutoCloseable {
         switchedOff.forget();
     }
 
-    /** New commits may begin. A server that is fenced or follows must not stay locked. */
+    /** Releases the lock, so that new commits may begin. A server that is fenced or follows a source must not stay locked. */
     void release() {
         if (asked) {
             asked = false;

@@ -23,27 +23,27 @@ import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection over which one agent sends another the data of its server, in frames of a letter, a length and that many bytes. Both
- * ends prove first that they know the replication account's password: whoever has it may read every change of the server as
- * it is. With TLS each end shows besides that it is an agent of the group.
+ * A connection over which one agent sends another the data of its server. Each frame is a letter, a length and that many bytes. Both
+ * ends first prove that they know the replication account's password, which allows reading every change of the server anyway. With
+ * TLS each end also shows that it is an agent of the group.
  */
 final class CopyLink implements AutoCloseable {
-    /** How many bytes there will be, about. */
+    /** The frame with the copy's estimated size, in bytes. */
     static final byte TOTAL = 'T';
 
-    /** What was in the donor's binary log before the copy. */
+    /** The frame with the state of the donor's binary log before the copy. */
     static final byte STATE = 'S';
 
-    /** A piece of the copy. */
+    /** The frame with a piece of the copy. */
     static final byte DATA = 'D';
 
-    /** Nothing new, but the donor is there. */
+    /** The frame that only says that the donor is alive. */
     static final byte ALIVE = 'A';
 
-    /** The copy has failed, and why. The last frame. */
+    /** The last frame of a failed copy, with the reason. */
     static final byte FAILED = 'F';
 
-    /** The copy is whole. The last frame. */
+    /** The last frame of a complete copy. */
     static final byte WHOLE = 'W';
 
     /** The most that a frame may hold. */
@@ -55,7 +55,7 @@ final class CopyLink implements AutoCloseable {
     private static final int CONNECT_MILLIS = 5_000;
     private static final int GREETING_MILLIS = 10_000;
 
-    /** The donor says that it is alive more often. */
+    /** The longest silence that the recipient accepts. The donor says more often than this that it is alive. */
     private static final int SILENCE_MILLIS = 20_000;
 
     /** How often the other end's certificate is looked at while data flow. */
@@ -75,10 +75,10 @@ final class CopyLink implements AutoCloseable {
     }
 
     /**
-     * Connects to a donor's agent and proves each to the other.
+     * Connects to a donor's agent; both ends authenticate each other.
      *
      * @param server the donor's server, as its clients reach it; its agent is at the same host
-     * @throws IOException where it can't be reached, or doesn't know the password
+     * @throws IOException if the donor's agent can't be reached, or doesn't know the password
      */
     static CopyLink toDonor(Endpoint server, int port, String password, @Nullable Tls tls, boolean verifyHost)
             throws IOException {
@@ -120,10 +120,10 @@ final class CopyLink implements AutoCloseable {
     }
 
     /**
-     * The donor's end of the same.
+     * Sets up the donor's end of a connection; both ends authenticate each other.
      *
-     * @param accepted closed where this throws
-     * @param server its own server
+     * @param accepted the recipient's connection; closed if this method throws
+     * @param server the donor's own server
      */
     static CopyLink toRecipient(Socket accepted, Endpoint server, String password, @Nullable Tls tls)
             throws IOException {
@@ -159,7 +159,7 @@ final class CopyLink implements AutoCloseable {
         return secure;
     }
 
-    /** One authority issues the certificates of all groups, and of people. */
+    /** Throws unless the other end is an agent of this group: one authority issues the certificates of all groups, and of operators. */
     private static void mustBeSibling(SSLSocket secure, Tls tls) throws IOException {
         String problem = tls.objection(secure.getSession());
         if (problem == null) {
@@ -212,7 +212,7 @@ final class CopyLink implements AutoCloseable {
         }
     }
 
-    /** A copy takes hours, and a certificate may be refused meanwhile. */
+    /** Checks the other end's certificate again: a copy takes hours, and a certificate may be refused meanwhile. */
     private void checkStillSibling() throws IOException {
         if (tls != null && socket instanceof SSLSocket secure && System.nanoTime() - checkedNanos >= CHECK_NANOS) {
             tls.look();
@@ -239,7 +239,7 @@ final class CopyLink implements AutoCloseable {
         send(kind, payload, Math.min(payload.length, LONGEST));
     }
 
-    /** What was received. */
+    /** The kind and length of a received frame. */
     record Frame(byte kind, int length) {}
 
     /**
@@ -263,7 +263,7 @@ final class CopyLink implements AutoCloseable {
         return Printable.of(new String(payload, 0, frame.length(), StandardCharsets.UTF_8));
     }
 
-    /** Ends it from any thread: whoever waits gets an IOException. */
+    /** Closes the connection, from any thread: a thread that waits on it gets an IOException. */
     @Override
     public void close() throws IOException {
         socket.close();

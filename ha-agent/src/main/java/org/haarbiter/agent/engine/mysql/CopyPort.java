@@ -28,9 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands out copies of this MariaDB server's data to the agents of other members, one at a time: what mariadb-backup streams goes
- * straight to the connection. Each caller has a thread of its own, so that one who is silent keeps nobody from a copy. Another
- * thread ends a copy which nobody takes: at its end mariadb-backup makes commits wait, and they mustn't wait for a recipient that
+ * Hands out copies of this MariaDB server's data to the agents of other members, one at a time. The stream of mariadb-backup goes
+ * straight to the connection. Each caller has a thread of its own, so that a silent caller blocks no other. Another thread ends a
+ * copy whose recipient stops reading. At its end mariadb-backup makes commits wait, and they mustn't wait for a recipient that
  * hangs.
  */
 final class CopyPort implements AutoCloseable {
@@ -62,7 +62,7 @@ final class CopyPort implements AutoCloseable {
     private volatile @Nullable ServerSocket listening;
     private volatile @Nullable Copy current;
 
-    /** Who hasn't proved yet to be an agent of the group, and since when he is there. */
+    /** The callers that haven't yet proved to be agents of the group, each with the time at which it connected. */
     private final Map<Socket, Long> strangers = new ConcurrentHashMap<>();
 
     /** A copy under way. */
@@ -70,7 +70,7 @@ final class CopyPort implements AutoCloseable {
         final CopyLink link;
         volatile @Nullable Process process;
 
-        /** When the write that is under way began; 0 while there is none. */
+        /** The start time of the write that is under way; 0 while there is none. */
         volatile long sendingSince;
 
         long sentNanos = System.nanoTime();
@@ -109,13 +109,13 @@ final class CopyPort implements AutoCloseable {
         watcher.start();
     }
 
-    /** Why nobody can get a copy, as a sentence for an operator; null where one can. */
+    /** The reason why no member can get a copy, as a sentence for an operator; null if copies are available. */
     @Nullable
     String unavailable() {
         return unavailable;
     }
 
-    /** What it refuses. */
+    /** The limits by which the port refuses callers. */
     PortLimits limits() {
         return limits;
     }
@@ -254,7 +254,10 @@ final class CopyPort implements AutoCloseable {
         }
     }
 
-    /** Only this thread sends, and it must not wait for the program: the recipient wants to hear that the donor is there. */
+    /**
+     * Sends the next piece, or a sign of life, without waiting for the program. Only this thread sends, and the recipient must hear that
+     * the donor is alive.
+     */
     private static boolean copyPiece(Copy copy, Process process, InputStream stream, byte[] piece) throws IOException {
         if (stream.available() == 0 && process.isAlive()) {
             if (System.nanoTime() - copy.sentNanos >= ALIVE_NANOS) {
@@ -269,7 +272,7 @@ final class CopyPort implements AutoCloseable {
         return count >= 0;
     }
 
-    /** No password stands in a command line: everybody on the machine can read those. */
+    /** Writes the option file with the password. No password goes into a command line: every user of the machine can read those. */
     private void writeOptions(Path file) throws IOException, EngineException {
         String password = settings.password();
         char quote = password.indexOf('"') < 0 ? '"' : '\'';
@@ -286,7 +289,7 @@ final class CopyPort implements AutoCloseable {
                 StandardCharsets.UTF_8);
     }
 
-    /** About what a copy will have: tables, not logs. */
+    /** The estimated size of a copy: tables, not logs. */
     static long size(Path dataDirectory) throws IOException {
         try (Stream<Path> files = Files.walk(dataDirectory, 2)) {
             return files.filter(file -> {

@@ -11,27 +11,29 @@ import org.haarbiter.agent.engine.disk.Durable;
 import org.haarbiter.agent.process.ServerProcess;
 
 /**
- * A MariaDB server's data directory, while a copy takes the place of its content. All that is changed there is changed as the user whom it
- * belongs to: as root one would follow the links that somebody who has broken into the server puts in the way, and write, delete and
- * give away elsewhere.
+ * A MariaDB server's data directory, while a copy replaces its content. All changes are made as the directory's owner. Root would
+ * follow links that an intruder on the server has planted, and write, delete and give away files elsewhere.
  */
 final class DataDirectory {
-    /** The server passes over names that begin with a dot. */
+    /** The prefix of the agent's own entries. The server ignores names that begin with a dot. */
     private static final String OWN = ".ha-arbiter-";
 
-    /** What stays when the rest is replaced: no data of the server's. */
+    /** The files that stay when the rest is replaced: they hold none of the server's data. */
     private static final String KEPT = ".*\\.(pem|crt|cer|key|flag)";
 
     private static final String BY_THE_BACKUP = "xtrabackup_.*|backup-my\\.cnf|mariadb_backup_.*";
 
-    /** The rest of what stands in backup-my.cnf would have mariadb-backup load plugins of the donor's choice. */
+    /**
+     * The sed script that deletes all other options from backup-my.cnf: they could make mariadb-backup load plugins of the donor's
+     * choice.
+     */
     private static final String OTHER_OPTIONS =
             "/^(\\[mysqld\\]|innodb_(checksum_algorithm|data_file_path|log_file_size|page_size"
                     + "|undo_directory|undo_tablespaces|compression_level|buffer_pool_filename)=[^=]*)$/!d";
 
     private static final Path NOWHERE = Path.of("/dev/null");
 
-    /** Names in a command line, whose length is limited. */
+    /** The most names in one command line, whose length is limited. */
     private static final int AT_ONCE = 500;
 
     private final Path data;
@@ -41,7 +43,11 @@ final class DataDirectory {
     private final long deadline;
     private final List<String> owner;
 
-    /** @param aim begins what is said of failures */
+    /**
+     * Finds the directory's owner.
+     *
+     * @param aim the text that begins each failure message
+     */
     DataDirectory(Path data, Tools tools, String aim, long deadlineNanos) throws EngineException {
         this.data = data;
         this.incoming = data.resolve(OWN + "incoming");
@@ -63,17 +69,17 @@ final class DataDirectory {
         }
     }
 
-    /** Where the copy is received: it must be on the same file system, and the data directory may be a mount. */
+    /** The directory that receives the copy. It must be on the data's file system, and the data directory may be a mount. */
     Path incoming() {
         return incoming;
     }
 
-    /** What the server held before. */
+    /** The directory that holds the server's former data. */
     Path before() {
         return before;
     }
 
-    /** The command that does this as the directory's owner. */
+    /** The given command, wrapped so that it runs as the directory's owner. */
     List<String> asOwner(List<String> command) {
         List<String> whole = new ArrayList<>(owner);
         whole.addAll(command);
@@ -90,12 +96,12 @@ final class DataDirectory {
         run("rm", "-rf", incoming.toString(), before.toString());
     }
 
-    /** Makes the place for the copy. */
+    /** Creates the directory for the copy. */
     void expect() throws EngineException {
         run("mkdir", incoming.toString());
     }
 
-    /** Makes the copy a server's data. */
+    /** Prepares the received copy, so that a server can use it as its data. */
     void prepare(Path backup) throws EngineException {
         run("sed", "-i", "-E", OTHER_OPTIONS, incoming.resolve("backup-my.cnf").toString());
         run(backup.toString(), "--no-defaults", "--prepare", "--target-dir=" + incoming);

@@ -5,9 +5,9 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.haarbiter.agent.engine.disk.OtherDisks;
 
-/** Where a server writes, by its own settings. */
+/** The directories that a server writes to, according to its own settings. */
 final class Directories {
-    /** MySQL and MariaDB call these the same. */
+    /** The query for the directory settings, which have the same names on MySQL and MariaDB. */
     static final String SQL = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('datadir','log_bin_basename',"
             + "'innodb_log_group_home_dir','innodb_undo_directory','innodb_data_home_dir','relay_log_basename','tmpdir')";
 

@@ -4,22 +4,22 @@ import org.haarbiter.agent.engine.EngineException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Events of the event scheduler. Those that came by replication are disabled on replicas, and whoever is promoted must run them. */
+/** Events of the event scheduler. Replicated events are disabled on replicas, and a promoted replica must run them. */
 final class Events {
     private static final Logger LOG = LoggerFactory.getLogger(Events.class);
 
     private static final String AIM = "enabling events";
 
-    /** Only those that the account may see. */
+    /** The query for the events that replication has disabled. It finds only events that the account may see. */
     static final String DISABLED = "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS"
             + " WHERE STATUS IN ('SLAVESIDE_DISABLED','REPLICA_SIDE_DISABLED')";
 
-    /** How many a person wants to run, here or on the primary. */
+    /** The query that counts the events that an operator wants to run, here or on the primary. */
     static final String WANTED = "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS<>'DISABLED'";
 
     private Events() {}
 
-    /** Enables them, on a primary. One that can't be enabled doesn't keep the others off: {@link #judge} tells of it. */
+    /** Enables the replicated events on a primary. An event that can't be enabled doesn't keep the others off: {@link #judge} reports it. */
     static void enable(SqlEngine engine, long deadline) throws EngineException {
         Rows events = engine.run(AIM, DISABLED, deadline).get(0);
         for (int i = 0; i < events.size(); i++) {
@@ -34,7 +34,7 @@ final class Events {
         }
     }
 
-    /** Those that don't run on an open primary. */
+    /** Reports the events that don't run on an open primary. */
     static void judge(Rows events, Findings found) {
         if (!events.isEmpty()) {
             found.problem((events.size() == 1 ? "an event doesn't" : events.size() + " events don't") + " run here: "
@@ -43,8 +43,8 @@ final class Events {
     }
 
     /**
-     * For a MySQL server whose scheduler is off. The agent doesn't turn it on: where it is off in the whole group, events that nobody has
-     * thought of for years would run.
+     * Reports the events that wouldn't run on a MySQL server whose scheduler is off. The agent doesn't turn the scheduler on: if it is
+     * off in the whole group, long-forgotten events would run.
      */
     static void judgeScheduler(Rows wanted, Findings found) {
         long events = wanted.number(0, "COUNT(*)", 0);
@@ -54,7 +54,10 @@ final class Events {
         }
     }
 
-    /** Without the definer the agent would become it, and the event would run with the agent's rights. */
+    /**
+     * The statement that enables an event. It names the definer: otherwise the agent would become the definer, and the event would run
+     * with its rights.
+     */
     private static String enabling(Rows events, int row) {
         String definer = events.text(row, 2);
         int at = definer.lastIndexOf('@');

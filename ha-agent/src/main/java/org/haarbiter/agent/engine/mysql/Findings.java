@@ -3,13 +3,13 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What was found wrong with a server, a sentence each with what mends it. */
+/** The faults found in a server, each as a sentence with its remedy. */
 final class Findings {
     static final String REMOVE = ": remove it from the configuration file and restart the server";
 
     /**
-     * For a replica at work whose data differs from its primary's; hactl says how it comes back. Last in a sentence: a list that cuts one leaves
-     * what stands in brackets at its end.
+     * The remedy for an active replica whose data differs from its primary's; hactl says how the replica comes back. Put it last in a
+     * sentence: a list that shortens a sentence keeps the bracketed text at its end.
      */
     static final String REBUILD = "take it out (hactl fence GROUP MEMBER --reason ...)"
             + " and rebuild it (hactl rebuild GROUP MEMBER --no-wait --reason ...)";
@@ -22,28 +22,31 @@ final class Findings {
     private boolean lastChoice;
     private boolean refusesReaders;
 
-    /** It keeps the server from doing a primary's work. */
+    /** Adds a fault that keeps the server from doing a primary's work. */
     void obstacle(String sentence) {
         obstacles.add(sentence);
     }
 
-    /** It is wrong, and the server can be a primary all the same. */
+    /** Adds a fault with which the server can still be a primary. */
     void problem(String sentence) {
         problems.add(sentence);
     }
 
-    /** It applies late on purpose. Its agent can take that off, and does where nobody else could be the primary without a loss. */
+    /**
+     * Notes that the server applies changes late on purpose. Its agent can remove the delay, and does so if no other member could become
+     * the primary without a loss.
+     */
     void late(long seconds, String mend) {
         lastChoice("it applies changes " + seconds + " s late: " + mend);
     }
 
-    /** Any other that has as much is the better primary. */
+    /** Marks the server as the last choice: any other member with as much data is the better primary. */
     void lastChoice(String since) {
         lastChoice = true;
         problems.add("is promoted last, since " + since);
     }
 
-    /** No reader should be sent to it. */
+    /** Adds a fault because of which no reader should be sent to the server. */
     void refusesReaders(String sentence) {
         refusesReaders = true;
         problems.add(sentence);
@@ -57,7 +60,7 @@ final class Findings {
         return lastChoice;
     }
 
-    /** One of the two. */
+    /** Adds the sentence as an obstacle if the flag is set, otherwise as a problem. */
     void obstacleIf(boolean obstacle, String sentence) {
         (obstacle ? obstacles : problems).add(sentence);
     }

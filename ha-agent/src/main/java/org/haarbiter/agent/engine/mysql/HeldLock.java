@@ -5,25 +5,25 @@ import org.haarbiter.words.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds a lock on the whole server that somebody holds on a primary, such as the {@code FLUSH TABLES WITH READ LOCK} of a backup that hangs: nothing
- * is broken, and no write comes through. One thread.
+ * Finds a server-wide lock that a session holds on a primary, such as the {@code FLUSH TABLES WITH READ LOCK} of a hanging backup.
+ * Nothing is broken then, but no write comes through. One thread.
  */
 final class HeldLock {
-    /** Backups hold such a lock for a moment. */
+    /** The time for which such a lock isn't reported: backups hold one for a moment. */
     private static final long USUAL_NANOS = 5_000_000_000L;
 
     private static final long AGAIN_NANOS = 1_000_000_000;
 
-    /** To ask takes time where thousands are connected: a hundredth of it all at most. */
+    /** Limits the query to a hundredth of the time: it is slow when thousands of clients are connected. */
     private static final long SHARE = 100;
 
-    /** How many statements wait, in {@code WAITING}, and who holds the lock, in {@code HOLDER}: 0 where that isn't known. */
+    /** The query for the number of waiting statements, in {@code WAITING}, and the lock's holder, in {@code HOLDER}: 0 if unknown. */
     private final String sql;
 
     private @Nullable Position last;
     private long nextNanos;
 
-    /** Since when there was somebody who waits, at each look; 0 where there is nobody. Clients give up, and try again. */
+    /** The time since which every probe has found a waiting statement; 0 if none waits. Clients give up, and try again. */
     private long sinceNanos;
 
     private @Nullable String problem;
@@ -33,10 +33,10 @@ final class HeldLock {
     }
 
     /**
-     * The server takes writes, or would.
+     * Checks for a held lock on a server that takes writes, or would.
      *
-     * @param applied changes with each write
-     * @param unacknowledged commits wait for replicas, and everybody else may wait behind them
+     * @param applied the applied position, which changes with each write
+     * @param unacknowledged true if commits wait for replicas; all other statements may wait behind them
      */
     void look(Line line, ServerProcess server, Position applied, boolean unacknowledged, long deadline)
             throws SqlProblem {
@@ -66,7 +66,7 @@ final class HeldLock {
                         + (holder == 0 ? "find its session by SHOW PROCESSLIST, and KILL it" : "KILL " + holder);
     }
 
-    /** What people should know of it; null for nothing. */
+    /** A sentence for an operator about the held lock; null if there is nothing to report. */
     @Nullable
     String problem() {
         return problem;

@@ -8,8 +8,8 @@ import java.util.regex.Pattern;
 import org.haarbiter.words.Sighting;
 
 /**
- * A file of statements that the server runs at each start. One from before the arbiter may open the server, and after a crash it would take
- * writes beside the new primary.
+ * A file of statements that the server runs at each start. A file that predates the arbiter may open the server, which after a crash
+ * would take writes beside the new primary.
  */
 final class InitFile {
     static final String SQL = "SELECT @@global.init_file, @@global.datadir";
@@ -21,7 +21,11 @@ final class InitFile {
 
     private InitFile() {}
 
-    /** @param named of {@link #SQL} */
+    /**
+     * Reports an init file that opens the server, or that can't be read.
+     *
+     * @param named the result of {@link #SQL}
+     */
     static void judge(Rows named, List<String> problems) {
         String name = named.text(0, 0);
         if (name.isEmpty()) {

@@ -8,13 +8,13 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A session that is kept open for one purpose, and opened anew when it was lost or the server was restarted. Threads:
- * any; one at a time gets it, within its own deadline.
+ * A session that is kept open for one purpose, and opened anew when it was lost or the server was restarted. Any thread may use it,
+ * one at a time, each within its own deadline.
  */
 final class Line implements AutoCloseable {
     /**
-     * A statement of the agent must never wait for a lock as long as the server's default, a year; and a session that is
-     * kept for an emergency must not be closed for having been idle.
+     * The statement that sets up each session. The agent must never wait for a lock as long as the server's default, a year. And a
+     * session that is kept for an emergency must not be closed for being idle.
      */
     static final String SET_UP = "SET SESSION lock_wait_timeout=1, SESSION wait_timeout=31536000";
 
@@ -24,7 +24,7 @@ final class Line implements AutoCloseable {
     private volatile String instance = "";
     private volatile long connectionId;
 
-    /** What is done with the session. */
+    /** A task that uses the session. */
     @FunctionalInterface
     interface Work<T> {
         T with(Session session) throws SqlProblem;
@@ -63,14 +63,14 @@ final class Line implements AutoCloseable {
         }
     }
 
-    /** Opens it where it never was, for this process of the server; asks nothing of one that is open. */
+    /** Opens the session if it was never opened for this server process. Sends nothing on an open session. */
     void open(ServerProcess server, long deadlineNanos) throws SqlProblem {
         if (!instance.equals(server.instance())) {
             with(server, deadlineNanos, s -> instance);
         }
     }
 
-    /** Opens it where it isn't, and sees that it answers. Skipped while it is in use. */
+    /** Opens the session if it isn't open, and checks that it answers. Does nothing while the session is in use. */
     void keep(ServerProcess server, long deadlineNanos) throws SqlProblem {
         if (lock.tryLock()) {
             try {
@@ -81,7 +81,7 @@ final class Line implements AutoCloseable {
         }
     }
 
-    /** Somebody is at work with it. */
+    /** True if a thread is using the session. */
     boolean taken() {
         return lock.isLocked();
     }

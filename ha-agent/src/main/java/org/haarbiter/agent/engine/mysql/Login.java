@@ -9,11 +9,14 @@ import java.security.spec.X509EncodedKeySpec;
 import java.util.Base64;
 import javax.crypto.Cipher;
 
-/** What the authentication plugins want to hear. Over a Unix socket a password may go in clear: nobody else can read it. */
+/**
+ * Computes the answers that the authentication plugins expect. Over a Unix socket a password may go in clear: nobody else can read
+ * it.
+ */
 final class Login {
     private Login() {}
 
-    /** The plugins that {@link #answer} knows. */
+    /** True if {@link #answer} knows this plugin. */
     static boolean knows(String plugin) {
         return switch (plugin) {
             case "caching_sha2_password",
@@ -26,7 +29,7 @@ final class Login {
         };
     }
 
-    /** Its answer is the password in clear. */
+    /** True if this plugin's answer is the password in clear. */
     static boolean tellsPassword(String plugin) {
         return plugin.equals("mysql_clear_password") || plugin.equals("sha256_password");
     }

@@ -3,7 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How MariaDB tells of its connections to sources. */
+/** MariaDB's statements and answers for its connections to sources. */
 final class MariadbChannels implements OtherChannels.Dialect {
     @Override
     public String listSql() {

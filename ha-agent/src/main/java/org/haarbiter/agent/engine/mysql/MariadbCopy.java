@@ -27,10 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replaces a MariaDB server's data by what mariadb-backup makes of the donor's. The copy is received into the data directory
- * itself, because it must be on the same file system and that directory may be a mount, while the server goes on running; then the
- * server is stopped, its files are moved aside and the copy's take their places. Where there is no room for both, the
- * server is stopped and its files are deleted first.
+ * Replaces a MariaDB server's data by mariadb-backup's copy of the donor's. The copy is received while the server goes on running.
+ * It goes into the data directory itself, because it must be on the same file system and that directory may be a mount. Then the
+ * server is stopped, its files are moved aside and the copy's take their places. If there is no room for both, the server is stopped
+ * and its files are deleted first.
  */
 final class MariadbCopy {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbCopy.class);
@@ -51,7 +51,7 @@ final class MariadbCopy {
     private final String aim;
     private final Path data;
 
-    /** Their settings are files beside the data. */
+    /** The server's other replication channels. Their settings are files beside the data. */
     private final List<OtherChannels.Channel> others;
 
     MariadbCopy(MariadbEngine engine, Endpoint donor, @Nullable Tls tls, Progress progress, long deadlineNanos) {
@@ -149,7 +149,7 @@ final class MariadbCopy {
         return new EngineException(aim + ": " + why, e);
     }
 
-    /** A server that doesn't run is one of which an earlier attempt has failed half-way. */
+    /** Checks that the server can be rebuilt. A stopped server is accepted if an earlier attempt has failed half-way. */
     private void checkServer() throws EngineException {
         try (Session session = engine.console(soon())) {
             List<Rows> seen = session.run(
@@ -174,7 +174,7 @@ final class MariadbCopy {
         }
     }
 
-    /** What a donor says before it sends. */
+    /** The size and log state that a donor announces before it sends the copy. */
     private record Copy(long bytes, String state) {
         static Copy announced(CopyLink link, long deadline) throws IOException, EngineException {
             byte[] payload = new byte[CopyLink.LONGEST];
@@ -255,7 +255,7 @@ final class MariadbCopy {
         }
     }
 
-    /** Makes whoever waits for one of the two stop waiting, when the time is over. */
+    /** Kills the process and closes the link when the time is over, so that no thread goes on waiting for either. */
     private static final class Deadline implements AutoCloseable {
         private final CountDownLatch over = new CountDownLatch(1);
         private volatile boolean passed;
@@ -288,7 +288,7 @@ final class MariadbCopy {
         }
     }
 
-    /** What the copy holds: the last column of the one line. Without binary log on the donor there is none. */
+    /** The copy's position: the last column of its info file's only line. There is none if the donor has no binary log. */
     private String position(Path incoming) throws IOException, EngineException {
         Path file = incoming.resolve("xtrabackup_binlog_info");
         if (!Files.exists(file)) {
@@ -364,8 +364,8 @@ final class MariadbCopy {
     }
 
     /**
-     * For each domain the newest GTID of each server, as far as that is known: without those that wrote before, who is made from a
-     * copy seems to lack their time. The newest of a domain must be its last.
+     * The newest known GTID of each server in each domain. Without the earlier writers, a server made from a copy would seem to lack
+     * their transactions. A domain's newest GTID must come last.
      */
     private static String history(String state, String position) {
         DomainGtids all = ((DomainGtids) PositionKind.MARIADB_GTID.parse(state))

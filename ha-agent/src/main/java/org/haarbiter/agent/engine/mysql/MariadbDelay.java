@@ -7,9 +7,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes the delay (MASTER_DELAY) off a MariaDB replica that a person has chosen to be the primary. The server changes it only while
- * both threads are stopped, and then forgets what it has received, acknowledged writes too, unless it is told where in its relay log to
- * go on. From there on it counts by files instead of GTIDs, until {@link #countByGtid}.
+ * Takes the delay (MASTER_DELAY) off a MariaDB replica that an operator has chosen to be the primary. The server changes the delay
+ * only while both threads are stopped. It then forgets what it has received, acknowledged writes too, unless it is told where in its
+ * relay log to go on. From there on it counts by files instead of GTIDs, until {@link #countByGtid}.
  */
 final class MariadbDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);
@@ -18,10 +18,10 @@ final class MariadbDelay {
     private MariadbDelay() {}
 
     /**
-     * For a server that must apply everything up to a position. Does nothing where there is no delay, or where something of that isn't
-     * received yet.
+     * Takes the delay off a server that must apply everything up to a position. Does nothing if there is no delay, or if some of those
+     * changes aren't received yet.
      *
-     * @return whether there was one
+     * @return whether a delay was taken off
      */
     static boolean takeOff(MariadbEngine engine, DomainGtids applied, DomainGtids upTo, long deadline)
             throws EngineException {
@@ -46,15 +46,15 @@ final class MariadbDelay {
     }
 
     /**
-     * Whether it applies late on purpose. Such a replica needn't have applied what it received before it follows somebody else: who
-     * was chosen has all of it, and sends it again.
+     * True if the replica applies changes late on purpose. Such a replica needn't apply what it received before it follows another
+     * source. The candidate has all of it, and sends it again.
      */
     static boolean delays(SqlEngine engine, long deadline) throws EngineException {
         Rows status = engine.run(AIM, "SHOW SLAVE STATUS", deadline).get(0);
         return !status.isEmpty() && status.number(0, "SQL_Delay", 0) > 0;
     }
 
-    /** For a server that has applied everything: what is left in its relay log is forgotten. */
+    /** Switches a server that has applied everything back to GTIDs. The rest of its relay log is dropped. */
     static void countByGtid(SqlEngine engine, long deadline) throws EngineException {
         engine.run(AIM, "STOP SLAVE SQL_THREAD;CHANGE MASTER TO MASTER_USE_GTID=slave_pos", deadline);
     }

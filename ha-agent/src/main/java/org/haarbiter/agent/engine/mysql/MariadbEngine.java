@@ -29,17 +29,17 @@ import org.slf4j.LoggerFactory;
 public final class MariadbEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbEngine.class);
 
-    /** What was received and isn't applied yet is dropped by a restart, also where it was acknowledged. */
+    /** MariaDB's traits: a restart drops changes that were received and not yet applied, even acknowledged ones. */
     private static final Traits TRAITS = new Traits("mariadb", PositionKind.MARIADB_GTID, false);
 
     private static final long ASK_NANOS = 20_000_000;
     private static final long CUT_NANOS = 60_000_000;
     private static final long FENCE_NANOS = 100_000_000;
 
-    /** A source that was heard more recently than this answers the replica that takes its leave. */
+    /** A source that was heard more recently than this is expected to answer a replica that disconnects. */
     private static final long QUIET_MILLIS = 400;
 
-    /** Between two resets at first, then twice as long each time: each takes a processor for 1 to 3 ms, which the server lacks meanwhile. */
+    /** The first pause between two connection resets; it doubles each time. Each reset takes a processor from the server for 1 to 3 ms. */
     private static final long RESET_NANOS = 2_000_000;
 
     private static final long KILLED_NANOS = 50_000_000;
@@ -51,7 +51,7 @@ public final class MariadbEngine extends SqlEngine {
 
     private static final int NOT_CONFIGURED = 1200;
 
-    /** A file of its replication settings, or the relay log that one names, is missing or damaged. */
+    /** The error for a missing or damaged file of replication settings, or a relay log that such a file names. */
     private static final int SETTINGS_UNREADABLE = 1201;
 
     static final List<String> PRIVILEGES = List.of(
@@ -64,21 +64,24 @@ public final class MariadbEngine extends SqlEngine {
             "PROCESS",
             "RELOAD");
 
-    /** What was applied, and what is in the binary log by each server that wrote it: the latter shows histories that parted. */
+    /**
+     * The table and condition that select clients' sessions. POSITIONS below gives what was applied, and what each server wrote into the
+     * binary log: the latter shows diverged histories.
+     */
     private static final String CLIENTS = " information_schema.PROCESSLIST WHERE COMMAND NOT IN"
             + " ('Daemon','Slave_IO','Slave_SQL','Slave_worker','Binlog Dump','Connect')";
 
-    /** For {@link WriteJam}. */
+    /** The query for clients' sessions, for {@link WriteJam}. */
     static final String SESSIONS = "SELECT ID, USER, HOST, COMMAND, TIME FROM" + CLIENTS;
 
-    /** For {@link HeldLock}; who holds it isn't known there. */
+    /** The query for {@link HeldLock}. MariaDB doesn't show which session holds the lock. */
     static final String LOCKED = "SELECT COUNT(*) AS WAITING, 0 AS HOLDER FROM information_schema.PROCESSLIST"
             + " WHERE STATE='Waiting for backup lock' AND INFO NOT REGEXP '^(BACKUP|ALTER|CREATE|DROP|RENAME|TRUNCATE|OPTIMIZE) '";
 
     private static final String POSITIONS = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
 
     private volatile String purged = "";
-    /** Where the last attempt to apply everything ended. Belongs to the thread of commands. */
+    /** The position at which the last attempt to apply everything ended. Only the command thread uses it. */
     private String stuckAt = "";
 
     private final MariadbRelay relay = new MariadbRelay();
@@ -139,7 +142,7 @@ public final class MariadbEngine extends SqlEngine {
                 purged);
     }
 
-    /** The oldest binary log begins with the newest GTIDs of those before it, which were purged. */
+    /** Learns which GTIDs were purged: the oldest binary log begins with the newest GTIDs of the purged logs before it. */
     @Override
     void learn(ServerProcess server, long deadline) throws SqlProblem {
         // It waits for as long as commits wait for acknowledgements.
@@ -388,7 +391,10 @@ public final class MariadbEngine extends SqlEngine {
                 : seen(server, results, 1);
     }
 
-    /** Somebody has stopped the applier as well, and the next start would drop what was received, acknowledged or not. */
+    /**
+     * Restarts a stopped applier on the relay log; true if anything was left to apply. A normal start would drop the received changes,
+     * acknowledged or not.
+     */
     private boolean takenUpAgain(ServerProcess server, Position applied, long deadline) throws EngineException {
         String aim = "looking what was received";
         Rows status = run(aim, "SHOW SLAVE STATUS", deadline).get(0);
@@ -402,11 +408,11 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Stops the receiving thread. Where the source's host doesn't answer, the statement takes 2 s, because the replica
-     * connects to it once more to end its session there: so that connection is reset, until the statement returns.
-     * Where the agent may not reset connections, the thread of a source that has become quiet is killed first.
+     * Stops the receiving thread. If the source's host doesn't answer, the statement takes 2 s: the replica connects once more to end
+     * its session there. So that connection is reset until the statement returns. If the agent may not reset connections and the source
+     * has become quiet, the thread is killed first.
      *
-     * @return the statement's result and after it those of {@link #lookSql}; empty where the server follows nobody
+     * @return the statement's result, followed by the results of {@link #lookSql}; empty if the server has no source
      */
     List<Rows> cutInput(String aim, long deadline) throws EngineException {
         Replication now = lastReplication();
@@ -447,7 +453,10 @@ public final class MariadbEngine extends SqlEngine {
         }
     }
 
-    /** And looks. Awaits the answer of the statement before, if it is still outstanding; asked for twice, it does nothing. */
+    /**
+     * Stops the receiving thread, and probes the server. Waits first for an earlier statement that is still outstanding. Repeating the
+     * call changes nothing.
+     */
     private List<Rows> stopInput(long deadline) throws EngineException, SqlProblem {
         return tryRun("STOP SLAVE IO_THREAD;" + lookSql(), deadline);
     }
@@ -503,8 +512,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * A drained source has nothing more to send: clients needn't wait until replication is stopped. That goes with the opening,
-     * so that the agent's death leaves nobody open who acknowledges to another.
+     * Opens writes, then stops replication: a drained source has nothing more to send, so clients needn't wait for the stop. Both go in
+     * one request, so that the agent's death can't leave an open server that acknowledges to another.
      */
     private void openAndStop(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
         String aim = "opening writes";
@@ -528,8 +537,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * As {@link #awaitApplied}, for who is about to follow a server that has all of it. What doesn't get on between two attempts never will, such
-     * as a part of a transaction whose rest didn't come: the new source sends it again.
+     * As {@link #awaitApplied}, for a replica that is about to follow a server that has all those changes. A replica that makes no
+     * progress between two attempts never will, as with a transaction whose rest didn't come. The new source sends the remainder again.
      */
     private Rows appliedOrStuck(Rows positions, String upTo, long deadline) throws EngineException {
         long half = System.nanoTime() + (deadline - System.nanoTime()) / 2;
@@ -550,10 +559,10 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Waits.
+     * Waits until the server has applied everything up to the position.
      *
-     * @param positions what {@link #POSITIONS} said a moment ago
-     * @return what it says now
+     * @param positions the result of {@link #POSITIONS} a moment ago
+     * @return the result of that query now
      */
     private Rows awaitApplied(Rows positions, String upTo, @Nullable Standstill standstill, long deadline)
             throws EngineException {
@@ -690,7 +699,10 @@ public final class MariadbEngine extends SqlEngine {
         }
     }
 
-    /** Before the first command that may start replication, or asks what the server holds. */
+    /**
+     * Starts applying the relay logs from before a restart. Call it before the first command that may start replication, or asks what
+     * the server holds.
+     */
     private void takeUpRelay(ServerProcess server, long deadline) throws EngineException {
         if (!relay.knows(server.instance())) {
             Rows positions = run("looking what is applied", POSITIONS, deadline).get(0);
@@ -700,8 +712,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * What a connection that counts by files has received shows in no GTID, and changing the connection drops it. Waits a moment until it is applied: its
-     * source may be the only one that has it besides, and may die. Where there is more of it, it is asked for again.
+     * Waits a moment until a connection that counts by files has applied what it received. No GTID shows those changes, and changing the
+     * connection drops them. Only the source may have them too, and it may die. Changes that aren't applied in time are requested again.
      */
     private void applyByFiles(String aim, long deadline) throws EngineException {
         if (cutInput(aim, deadline).isEmpty()) {
@@ -786,10 +798,10 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Points it to another source.
+     * Points the replica to another source.
      *
-     * @param seen replication as it was a moment ago
-     * @param positions what {@link #POSITIONS} said together with it
+     * @param seen the replication state a moment ago
+     * @param positions the result of {@link #POSITIONS} at the same moment
      */
     private void repoint(Endpoint source, Replication seen, Rows positions, String flag, String aim, long deadline)
             throws EngineException {

@@ -3,9 +3,9 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.List;
 import org.haarbiter.words.Sighting;
 
-/** What of a MariaDB server's settings keeps it from being a primary, or its replicas from having what it has. */
+/** Finds the settings that keep a MariaDB server from being a primary, or its replicas from having all its data. */
 final class MariadbFitness {
-    /** Each can be changed while the server runs. */
+    /** The replication filters, each of which can be changed while the server runs. */
     private static final List<String> FILTERS = List.of(
             "replicate_do_db",
             "replicate_do_table",
@@ -15,7 +15,7 @@ final class MariadbFitness {
             "replicate_wild_ignore_table",
             "replicate_rewrite_db");
 
-    /** Set by CHANGE MASTER, by the name that the replica's status has for each. */
+    /** The filters that CHANGE MASTER sets, by their names in the replica's status. */
     private static final List<String> CHANNEL_FILTERS =
             List.of("Do_Domain_Ids", "Ignore_Domain_Ids", "Ignore_Server_Ids");
 
@@ -29,10 +29,10 @@ final class MariadbFitness {
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','slave_skip_errors','event_scheduler',"
                     + "'innodb_force_recovery');SHOW MASTER STATUS";
 
-    /** On where writes are open, off where they aren't, as it is at that very moment. */
+    /** The statement that turns the event scheduler on if writes are open at that very moment, and off otherwise. */
     private static final String SCHEDULER = "SET GLOBAL event_scheduler=IF(@@global.read_only, 0, 1)";
 
-    /** Without these no server can be opened. */
+    /** The privileges without which the agent can't open a server. */
     private static final List<String> PROMOTION =
             List.of("READ_ONLY ADMIN", "REPLICATION MASTER ADMIN", "REPLICATION SLAVE ADMIN", "RELOAD");
 
@@ -119,7 +119,10 @@ final class MariadbFitness {
                 + "; START SLAVE; then " + Findings.REBUILD);
     }
 
-    /** Returns whether the agent may turn the event scheduler on, and enable events. */
+    /**
+     * Judges what stays fixed until the server's next start. Returns whether the agent may turn the event scheduler on, and enable
+     * events.
+     */
     static boolean started(Session session, String user, long deadline, Findings found) throws SqlProblem {
         List<Rows> results = session.run(STARTED + ";" + Rights.sql(user), deadline);
         Rights rights = new Rights(results.get(2));

@@ -10,9 +10,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a MariaDB replica had received when its server ended, and hadn't applied. It is in the relay logs, and the next START SLAVE drops it,
- * though it was acknowledged: after an outage of all servers it may be all that is left of the newest writes. So it is applied first, from
- * the place in the logs where the server stopped; that works by files only, not by GTIDs (as {@link MariadbDelay} says, too).
+ * Recovers the changes that a MariaDB replica had received but not applied when its server ended. They are in the relay logs, and
+ * the next START SLAVE drops them, though they were acknowledged. After an outage of all servers they may be all that is left of the
+ * newest writes. So they are applied first, from the place in the logs where the server stopped. That works by files only, not by
+ * GTIDs (as {@link MariadbDelay} says, too).
  *
  * <p>One command at a time; {@link #received} and {@link #lostMillis} from any thread.
  */
@@ -21,7 +22,7 @@ final class MariadbRelay {
     private static final String AIM = "applying what was received before the restart";
     private static final DomainGtids NOTHING = parse("");
 
-    /** Logs of more than this are read from where the applier stopped only: a whole one takes too long. */
+    /** Relay logs larger than this are read only from where the applier stopped: reading a whole log takes too long. */
     private static final long SHORT_BYTES = 64 << 20;
 
     private static final int PAGE = 5_000;
@@ -34,9 +35,9 @@ final class MariadbRelay {
     private volatile DomainGtids received = NOTHING;
     private volatile boolean whole;
 
-    /** Of a read through the logs. */
+    /** The findings of one read through the relay logs. */
     private static final class Found {
-        /** Something that the server has applied: nothing is missing before the rest. */
+        /** True if the logs connect to what the server has applied: nothing is missing before the rest. */
         private boolean joins;
 
         private DomainGtids beyond = NOTHING;
@@ -44,13 +45,13 @@ final class MariadbRelay {
         private long position;
         private int logs;
 
-        /** The transaction that has begun is one statement, which no COMMIT follows. */
+        /** True if the current transaction is a single statement, which no COMMIT follows. */
         private boolean alone;
 
-        /** The newest log holds what the server writes into it at its start, and no more. */
+        /** True if the newest log holds only what the server writes into it at its start. */
         private boolean untouched;
 
-        /** One that isn't applied and has begun: of the last one there may be a part only, which nobody was told of. */
+        /** The unapplied transaction that has begun. The logs may hold only a part of the last one, which was never acknowledged. */
         private DomainGtids begun = NOTHING;
 
         private void saw(DomainGtids gtids, DomainGtids applied, String log, long at) {
@@ -74,24 +75,24 @@ final class MariadbRelay {
         }
     }
 
-    /** What is in the relay logs of this run of the server, and will be applied; nothing where that isn't known. */
+    /** The changes in the relay logs that will be applied in this run of the server; empty if unknown. */
     Position received() {
         return received;
     }
 
-    /** {@link org.haarbiter.words.Fitness#lostMillis} of this run of the server: nothing where it was a replica and its logs are whole. */
+    /** {@link org.haarbiter.words.Fitness#lostMillis} of this run of the server: 0 if the server was a replica and its logs are complete. */
     long lostMillis() {
         return whole ? 0 : -1;
     }
 
-    /** Another process of the server is there. */
+    /** Resets the state, because the server has a new process. */
     void restarted() {
         whole = false;
         received = NOTHING;
         instance = "";
     }
 
-    /** What it had received is dropped now, since it can't be applied. */
+    /** Notes that the received changes are dropped now, since they can't be applied. */
     void dropped(DomainGtids applied) {
         if (!applied.covers(received)) {
             whole = false;
@@ -99,16 +100,16 @@ final class MariadbRelay {
         received = NOTHING;
     }
 
-    /** It was taken up in this run of the server. */
+    /** True if the relay logs were already taken up in this run of the server. */
     boolean knows(String run) {
         return instance.equals(run);
     }
 
     /**
-     * Starts to apply it; asked for once for each run of the server. Does nothing where somebody has started replication already.
+     * Starts applying the relay logs; called once for each run of the server. Does nothing if somebody has started replication already.
      *
-     * @param run the present one
-     * @param applied what the server has applied
+     * @param run the server's current run
+     * @param applied the position that the server has applied
      */
     void takeUp(MariadbEngine engine, String run, DomainGtids applied, long deadline) throws EngineException {
         Rows status = engine.run(AIM, "SHOW SLAVE STATUS", deadline).get(0);
@@ -140,9 +141,10 @@ final class MariadbRelay {
     }
 
     /**
-     * The same of a server that goes on, where somebody has stopped its applier: what it has received is known without a look into the logs.
+     * Starts applying the relay logs of a running server whose applier somebody has stopped. The received position is known without
+     * reading the logs.
      *
-     * @param status replication's
+     * @param status the replication status
      */
     void goOn(MariadbEngine engine, String run, Rows status, long deadline) throws EngineException {
         DomainGtids all = parse(status.text(0, "Gtid_IO_Pos"));
@@ -187,7 +189,7 @@ final class MariadbRelay {
         return found;
     }
 
-    /** Returns whether there is nothing in it but the descriptions of its format. */
+    /** Reads one relay log. Returns whether the log holds nothing but descriptions of its format. */
     private static boolean read(
             MariadbEngine engine, String log, long from, DomainGtids applied, Found found, long deadline)
             throws EngineException, SqlProblem {
@@ -231,7 +233,7 @@ final class MariadbRelay {
         }
     }
 
-    /** Whether a statement is the end of its transaction; that of InnoDB's is an event of its own. */
+    /** True if the statement ends its transaction. An InnoDB transaction ends with an event of its own. */
     private static boolean ends(String statement, boolean alone) {
         return alone || statement.endsWith("COMMIT") || statement.endsWith("ROLLBACK");
     }

@@ -15,13 +15,13 @@ import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What MariaDB's binary logs hold after the points up to which the primary has the same history. Within a domain the history is
- * one line of growing sequence numbers: what comes after the newest GTID that both have is surplus.
+ * The transactions in MariaDB's binary logs after the points up to which the primary has the same history. Within a domain the
+ * history is one line of growing sequence numbers. Everything after the newest GTID that both servers have is surplus.
  */
 final class MariadbSurplus implements SurplusFile.Contents {
     private static final Pattern GTID = Pattern.compile("#\\d{6} .*\\tGTID (\\d+-\\d+-\\d+)(\\s.*)?");
 
-    /** By domain: the newest that both have, and the newest here. */
+    /** By domain: the newest GTID that both servers have, and the newest GTID of this server. */
     private final TreeMap<Long, Gtid> forks = new TreeMap<>();
 
     private final TreeMap<Long, Gtid> heads = new TreeMap<>();
@@ -34,11 +34,11 @@ final class MariadbSurplus implements SurplusFile.Contents {
     }
 
     /**
-     * Compares.
+     * Compares this server's history with the primary's.
      *
-     * @param primary what the primary holds
-     * @param logged what is in the binary logs, the newest of each domain and server
-     * @param applied what came by replication, the newest of each domain
+     * @param primary the primary's position
+     * @param logged the newest GTID of each domain and server in the binary logs
+     * @param applied the newest GTID of each domain that came by replication
      */
     MariadbSurplus(DomainGtids primary, DomainGtids logged, DomainGtids applied) {
         List<Gtid> theirs = gtids(primary);

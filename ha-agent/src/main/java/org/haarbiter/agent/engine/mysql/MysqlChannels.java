@@ -3,7 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How MySQL tells of its channels. */
+/** MySQL's statements and answers for its replication channels. */
 final class MysqlChannels implements OtherChannels.Dialect {
     @Override
     public String listSql() {

@@ -14,9 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replaces a MySQL server's data by its CLONE plugin. The server drops its data, copies the donor's, ends itself and is started
- * again by whoever supervises it. Clients are kept out by offline mode all the time: the plugin refuses to work on a read-only
- * server.
+ * Replaces a MySQL server's data by its CLONE plugin. The server drops its data, copies the donor's, ends itself and is restarted by
+ * its supervisor. Offline mode keeps clients out all the time: the plugin refuses to work on a read-only server.
  */
 final class MysqlClone {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlClone.class);
@@ -31,7 +30,10 @@ final class MysqlClone {
      */
     private static final long STALL_NANOS = 15_000_000_000L;
 
-    /** It looks for a killed statement between two attempts to reach the donor, 5 s apart. */
+    /**
+     * The time to wait for a killed clone statement. The server notices the kill only between two attempts to reach the donor, 5 s
+     * apart.
+     */
     private static final long KILL_NANOS = 30_000_000_000L;
 
     /** How long a supervisor is given to start a server that has ended itself, before the agent does it. */
@@ -50,16 +52,16 @@ final class MysqlClone {
     private final long deadline;
     private final String aim;
 
-    /** A person's, to sources elsewhere. */
+    /** The channels that an operator has set up to sources elsewhere. */
     private final List<OtherChannels.Channel> others;
 
-    /** What the server held before. */
+    /** The GTIDs that the server held before the copy. */
     private String history = "";
 
-    /** An attempt before this one may have dropped the data. */
+    /** True if an earlier attempt may have dropped the data. */
     private boolean begun;
 
-    /** How the server's last clone went. Without its time no clone was ever begun. */
+    /** The status of the server's last clone. An empty start time means that no clone was ever begun. */
     private record Status(String began, String state, String error, String gtids) {
         static Status read(Rows rows) {
             return rows.isEmpty()
@@ -115,7 +117,7 @@ final class MysqlClone {
         finish(uuid, copied);
     }
 
-    /** Everything that can be refused without harm. */
+    /** Does all the steps that can fail without harm. */
     private void prepare(Session session) throws EngineException, SqlProblem {
         List<Rows> seen = session.run(
                 "SELECT @@global.read_only, @@global.offline_mode;"
@@ -152,7 +154,7 @@ final class MysqlClone {
         }
     }
 
-    /** Returns when the server has all data and ends, or has ended, to start with them. */
+    /** Runs the clone. The call ends when the server has all data and ends, or has ended, to restart with them. */
     private void copy(Session session) throws EngineException, SqlProblem {
         String secure = settings.replicationTls().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
         String clone = "CLONE INSTANCE FROM " + SqlEngine.quoted(settings.replicationUser()) + "@"
@@ -206,7 +208,7 @@ final class MysqlClone {
         }
     }
 
-    /** How far it is; null where the server doesn't say, as while it restarts. */
+    /** The clone's progress; null if the server doesn't report it, such as while it restarts. */
     private @Nullable Stage stage() {
         try (Session session = engine.console(System.nanoTime() + LOOK_NANOS)) {
             Rows stages = session.run(STAGES, System.nanoTime() + LOOK_NANOS).get(0);
@@ -243,7 +245,7 @@ final class MysqlClone {
         }
     }
 
-    /** Closes the server again, and finds out whether there was harm. */
+    /** Closes the server again after a failed clone. The exception says whether the data is gone. */
     private EngineException refused(String why) {
         try (Session session = engine.console(soon())) {
             session.run("SET GLOBAL super_read_only=1", soon());

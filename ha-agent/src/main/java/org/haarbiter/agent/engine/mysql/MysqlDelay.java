@@ -5,9 +5,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes the delay (SOURCE_DELAY) off a MySQL replica that a person has chosen to be the primary. The server deletes its relay log, and
- * with it acknowledged writes, when its replication is changed while both threads are stopped, and the seal has stopped the one that
- * receives: so that one is sent to an address where nobody is, and runs meanwhile.
+ * Takes the delay (SOURCE_DELAY) off a MySQL replica that an operator has chosen to be the primary. If replication is changed while
+ * both threads are stopped, the server deletes its relay log, and with it acknowledged writes. The seal has stopped the receiving
+ * thread. So that thread runs during the change, pointed to an address where nothing listens.
  */
 final class MysqlDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlDelay.class);
@@ -27,9 +27,9 @@ final class MysqlDelay {
     }
 
     /**
-     * For a server that must apply what it has received; does nothing where there is no delay.
+     * Takes the delay off a server that must apply what it has received; does nothing if there is no delay.
      *
-     * @param now replication as it was a moment ago
+     * @param now the replication state a moment ago
      */
     static void takeOff(SqlEngine engine, Replication now, long deadline) throws EngineException {
         String aim = "taking off the replica's delay";

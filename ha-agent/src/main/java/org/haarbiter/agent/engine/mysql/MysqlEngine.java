@@ -33,15 +33,18 @@ public final class MysqlEngine extends SqlEngine {
     private static final long STOP_NANOS = 100_000_000;
     private static final long WAIT_STEP_MILLIS = 200;
 
-    /** A shorter limit lets a commit through without acknowledgement while somebody still looks at the outage. */
+    /**
+     * The shortest acknowledgement timeout that counts as unlimited. A shorter one lets a commit through unacknowledged while an
+     * operator still examines the outage.
+     */
     private static final long WITHOUT_LIMIT_MILLIS = 3_600_000;
 
     private static final String READ_ONLY = "SET GLOBAL super_read_only=1";
     private static final String NOTHING = "DO 0";
 
     /**
-     * The group's own channel. A member may have others, which are a person's: without this name a statement means all of them, or
-     * is refused.
+     * The clause for the group's own channel. A member may also have an operator's channels: without this clause a statement means all
+     * channels, or is refused.
      */
     private static final String OWN_CHANNEL = " FOR CHANNEL ''";
 
@@ -51,19 +54,22 @@ public final class MysqlEngine extends SqlEngine {
     private static final String STOP = "STOP REPLICA" + OWN_CHANNEL;
     private static final String FORGET_SOURCE = "RESET REPLICA ALL" + OWN_CHANNEL;
 
-    /** By default a server tries again after a minute, and no more after ten times: for so long the first write would wait for it. */
+    /**
+     * The options for reconnecting to a source. By default a server retries after a minute, and gives up after ten tries: the first
+     * write would wait that long.
+     */
     private static final String PATIENCE =
             "SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=100000, SOURCE_HEARTBEAT_PERIOD=0.2";
 
     private static final long LEAST_RETRIES = 1_000;
 
-    /** For {@link WriteJam}. */
+    /** The query for clients' sessions, for {@link WriteJam}. */
     static final String SESSIONS =
             "SELECT PROCESSLIST_ID AS ID, PROCESSLIST_USER AS USER, PROCESSLIST_COMMAND AS COMMAND,"
                     + " PROCESSLIST_TIME AS TIME FROM performance_schema.threads"
                     + " WHERE CONNECTION_TYPE IS NOT NULL AND PROCESSLIST_ID IS NOT NULL";
 
-    /** For {@link HeldLock}. */
+    /** The query for waiting statements and the lock's holder, for {@link HeldLock}. */
     static final String LOCKED = "SELECT (SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_STATE IN"
             + " ('Waiting for global read lock', 'Waiting for commit lock')) AS WAITING,"
             + " (SELECT MIN(T.PROCESSLIST_ID) FROM performance_schema.metadata_locks L JOIN performance_schema.threads T"
@@ -93,7 +99,7 @@ public final class MysqlEngine extends SqlEngine {
             "SYSTEM_USER",
             "RELOAD");
 
-    /** It asks its source anew, at each start, for what it hasn't applied. */
+    /** True if, at each start, the server asks its source anew for the changes that it hasn't applied. */
     private volatile boolean recoversRelay;
 
     private volatile SemiSync semiSync = SemiSync.UNKNOWN;
@@ -217,16 +223,16 @@ public final class MysqlEngine extends SqlEngine {
         return recoversRelay;
     }
 
-    /** Somebody may load a plugin while the server runs. */
+    /** Checks the semi-synchronous plugins again: somebody may load one while the server runs. */
     @Override
     void learn(ServerProcess server, long deadline) throws SqlProblem {
         semiSync = SemiSync.of(runBeside(server, SemiSync.SQL, deadline).get(0));
     }
 
     /**
-     * The server keeps a digest of the password of each account that has logged in since its start, and since the last change of
-     * any account, which may come by replication at any time: without it a login costs it 10,000 hash rounds, here 28 ms instead
-     * of 2. Whoever follows a server that was just promoted is the first of that account, and the first write waits for it.
+     * Logs in with the replication account, so that the server caches its password's digest. The cache is emptied by a start and by any
+     * change of an account, which may come by replication at any time. Without the digest a login costs 10,000 hash rounds, here 28 ms
+     * instead of 2. A replica of a just promoted server is the first to use that account, and the first write waits for it.
      */
     @Override
     void keepLoginsQuick(long deadlineNanos) {
@@ -377,8 +383,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * A reader's table lock holds up the applier, and with it whoever stops replication. Nobody could be promoted for as long as that takes, so
-     * readers are cut: they may come back once this server follows again.
+     * Runs the statements that stop the input, and cuts readers if that is held up. A reader's table lock holds up the applier, and with
+     * it the stop; no member could be promoted meanwhile. Readers may come back once this server follows a source again.
      */
     private List<Rows> cutInput(String sql, long deadline) throws EngineException, SqlProblem {
         long now = System.nanoTime();
@@ -442,15 +448,18 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * A primary that was fenced while commits waited: a new binary log would wait for them, and they for those who can't attach
-     * before this server lets clients in again.
+     * True if commits still wait on a primary that was fenced. A new binary log would wait for them, and they wait for replicas that
+     * can't attach until this server admits clients again.
      */
     private boolean commitsWait(@Nullable Replication before, long deadline) throws EngineException {
         return (before == null || before.source() == null)
                 && freshReplication("looking for commits that wait", deadline).waiting() > 0;
     }
 
-    /** Each statement of its own would be another turn of the server's and the agent's threads on a busy machine. */
+    /**
+     * Starts a binary log and waits for the position, in one request. On a busy machine each separate request would cost another turn of
+     * the server's and the agent's threads.
+     */
     private void startLogAndAwaitApplied(String startLog, String upTo, long deadline) throws EngineException {
         if (upTo.isEmpty()) {
             run("starting a binary log", startLog, deadline);
@@ -621,7 +630,7 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    /** A channel that a person set up mostly doesn't. */
+    /** True if the channel retries its source every second. A channel that an operator set up mostly doesn't. */
     private boolean triesEachSecond(String aim, long deadline) throws EngineException {
         Rows channel = run(aim, RETRIES, deadline).get(0);
         return !channel.isEmpty()
@@ -680,7 +689,7 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    /** Forgets whom the donor followed, by any channel: that came with its data. */
+    /** Forgets the donor's sources on all channels: their settings came with the donor's data. */
     static void forget(Session session, long deadline) throws SqlProblem {
         MysqlChannels dialect = new MysqlChannels();
         for (OtherChannels.Channel channel :
@@ -698,7 +707,7 @@ public final class MysqlEngine extends SqlEngine {
         session.run(FORGET_SOURCE, deadline);
     }
 
-    /** And a look at replication after it. */
+    /** Makes the server refuse writes, then probes its replication. */
     private Replication refuseWrites(String aim, long deadline) throws EngineException {
         try {
             return fresh(tryRun(READ_ONLY + ";" + lookSql(), deadline), 1);
@@ -708,7 +717,10 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    /** For a server that can't be made read-only. Its clients must be gone: with them, it may be a long statement of theirs. */
+    /**
+     * Kills a server that unacknowledged commits keep from becoming read-only. Its clients must be cut already: otherwise the cause may
+     * be a client's long statement.
+     */
     private void killIfStranded(SqlProblem e) throws EngineException {
         ServerProcess server = server();
         Replication now = lastReplication();

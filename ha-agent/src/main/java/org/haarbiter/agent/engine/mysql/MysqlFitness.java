@@ -4,9 +4,9 @@ import java.util.List;
 import java.util.Locale;
 import org.haarbiter.words.Sighting;
 
-/** What of a MySQL server's settings keeps it from being a primary, or its replicas from having what it has. */
+/** Finds the settings that keep a MySQL server from being a primary, or its replicas from having all its data. */
 final class MysqlFitness {
-    /** What can be changed while the server runs. */
+    /** The queries for settings that can be changed while the server runs. */
     private static final String RUNNING = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
             + " ('read_only','binlog_format','replica_exec_mode','transaction_read_only','event_scheduler',"
             + "'gtid_mode','log_bin','log_replica_updates');"
@@ -22,11 +22,11 @@ final class MysqlFitness {
             + " AND VARIABLE_SOURCE='DYNAMIC' AND @@global.offline_mode;"
             + "SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_enabled'";
 
-    /** What stays as it is until the server's next start. */
+    /** The queries for settings that stay fixed until the server's next start. */
     private static final String STARTED = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
             + " ('read_only','replica_skip_errors','event_scheduler','innodb_force_recovery','performance_schema');SHOW BINARY LOG STATUS";
 
-    /** Without these no server can be opened. */
+    /** The privileges without which the agent can't open a server. */
     private static final List<String> PROMOTION =
             List.of("CONNECTION_ADMIN", "SYSTEM_VARIABLES_ADMIN", "REPLICATION_SLAVE_ADMIN", "RELOAD");
 
@@ -35,7 +35,7 @@ final class MysqlFitness {
     /**
      * Judges what can change while the server runs.
      *
-     * @param user the agent's
+     * @param user the agent's account
      */
     static void running(Session session, String user, long deadline, Findings found) throws SqlProblem {
         List<Rows> results = session.run(RUNNING, deadline);
@@ -122,7 +122,7 @@ final class MysqlFitness {
         loggedDatabases(results.get(1), found);
     }
 
-    /** Of both servers. What isn't in the binary log no replica gets. */
+    /** Judges the binary log's database filters, on MySQL and MariaDB. No replica gets changes that aren't in the binary log. */
     static void loggedDatabases(Rows log, Findings found) {
         for (String name : List.of("Binlog_Do_DB", "Binlog_Ignore_DB")) {
             String databases = log.isEmpty() ? "" : log.text(0, name);
@@ -134,8 +134,8 @@ final class MysqlFitness {
     }
 
     /**
-     * Of both servers. Nobody could follow a replica without a log, once it is promoted, nor acknowledge its writes. Who follows nobody has written all
-     * changes itself, and goes on as it was.
+     * Judges the binary log's settings, on MySQL and MariaDB. Once a replica without a log is promoted, no server could follow it or
+     * acknowledge its writes. A server without a source has written all changes itself, and goes on as it was.
      *
      * @param updates the name of the setting by which a replica logs what it applies
      */
@@ -162,7 +162,7 @@ final class MysqlFitness {
         }
     }
 
-    /** Of both servers. */
+    /** Judges innodb_force_recovery, on MySQL and MariaDB. */
     static void recovery(Rows variables, Findings found) {
         long level = variables.number("innodb_force_recovery", 0);
         if (level > 0) {
@@ -172,7 +172,7 @@ final class MysqlFitness {
         }
     }
 
-    /** Of both servers, which call it by other names. */
+    /** Judges the setting that makes transactions read-only, which MySQL and MariaDB name differently. */
     static void readOnlyTransactions(Rows variables, String name, Findings found) {
         if (variables.named(name).equals("ON")) {
             found.obstacleIf(

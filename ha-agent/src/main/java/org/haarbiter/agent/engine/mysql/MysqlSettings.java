@@ -4,22 +4,22 @@ import java.nio.file.Path;
 import org.haarbiter.words.Endpoint;
 
 /**
- * How to reach the server, and how long to be patient with it.
+ * The settings for reaching the server, and its time limits.
  *
  * @param socket the server's Unix socket
- * @param address where its clients and replicas reach it
- * @param dataDirectory its data directory; the agent writes a small file there each second, to see that the disk answers
+ * @param address where clients and replicas reach the server
+ * @param dataDirectory the server's data directory; the agent writes a small file there each second, to see that the disk answers
  * @param user the agent's account on the server
- * @param password its password
- * @param credentialsFile where the two stand, for messages only
+ * @param password that account's password
+ * @param credentialsFile the file that holds user and password, for messages only
  * @param replicationUser the account that replicas log in with at their source
- * @param replicationPassword its password
+ * @param replicationPassword that account's password
  * @param replicationTls how replicas connect to their source
  * @param hungMillis the server counts as hung when it has answered nothing for so long, at least 100 ms
- * @param busyMillis the same for one that is at work meanwhile, as the processor time shows that it gets; at least 100 ms
+ * @param busyMillis the same limit for a server that is working meanwhile, as its processor time shows; at least 100 ms
  * @param diskMillis the disk counts as hung when a 4 KiB write has taken so long, at least 100 ms
- * @param watchMillis how often the process is looked at, 1 to 1000 ms
- * @param rebuild how its data can be replaced
+ * @param watchMillis how often the process is checked, 1 to 1000 ms
+ * @param rebuild how the server's data can be replaced
  */
 public record MysqlSettings(
         Path socket,
@@ -51,7 +51,7 @@ public record MysqlSettings(
         }
     }
 
-    /** Without the passwords. */
+    /** A description without the passwords. */
     @Override
     public String toString() {
         return user + " at " + socket + " of " + address;

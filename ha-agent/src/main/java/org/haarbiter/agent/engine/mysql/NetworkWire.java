@@ -13,11 +13,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** To a server elsewhere, as its replicas reach it. */
+/** A connection to a server elsewhere, made as its replicas make it. */
 final class NetworkWire implements Wire {
     private static final Logger LOG = LoggerFactory.getLogger(NetworkWire.class);
 
-    /** Grants are the longest that is asked for. */
+    /** The size limit of an answer. Grants are the longest answer that is asked for. */
     private static final int MOST_BYTES = 256 << 10;
 
     private final Endpoint server;
@@ -32,9 +32,9 @@ final class NetworkWire implements Wire {
     }
 
     /**
-     * Connects.
+     * Connects to the server.
      *
-     * @param proof what the server must prove; of this connection only
+     * @param proof the proof that the server must give; for this connection only
      */
     static NetworkWire connect(Endpoint server, SourceProof proof, long deadlineNanos) throws IOException {
         Socket socket = new Socket();
@@ -66,7 +66,7 @@ final class NetworkWire implements Wire {
         }
     }
 
-    /** What is sent fits into the socket's buffer, so there is no wait. */
+    /** Writes without waiting: the data fits into the socket's buffer. */
     @Override
     public void write(byte[] from, int length, long deadlineNanos) throws IOException {
         socket.getOutputStream().write(from, 0, length);

@@ -9,12 +9,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replication channels that a person has set up beside the group's own, to sources elsewhere. They stay as they are, whatever becomes
- * of the server in its group.
+ * The replication channels that an operator has set up beside the group's own, to sources elsewhere. They stay as they are, whatever
+ * becomes of the server in its group.
  *
- * <p>But both servers have one switch for semi-synchronous replication and all channels: where one's input is stopped or the switch is
- * turned, the others misread what comes next and stop with an error (MySQL 9.7, MariaDB 10.11). So their inputs are started again
- * after that, and go on where they were.
+ * <p>But MySQL and MariaDB have one semi-synchronous switch for all channels. If one channel's input is stopped or the switch is
+ * turned, the others misread what comes next and stop with an error. This was seen in MySQL 9.7 and MariaDB 10.11. So their inputs
+ * are started again after that, and go on where they were.
  *
  * <p>One thread at a time, but for {@link #disturb} and {@link #problems}.
  */
@@ -22,16 +22,16 @@ final class OtherChannels implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OtherChannels.class);
 
     /**
-     * What an input says that has misread an event: its mark, checksum or length is wrong, or it couldn't be written. It stops before it
-     * has kept anything of it.
+     * The errors of an input that has misread an event: its mark, checksum or length is wrong, or it couldn't be written. The input
+     * stops before it has kept any of the event.
      */
     private static final Set<Integer> MISREAD = Set.of(13115, 13117, 13122, 1593, 1595);
 
     /**
-     * One of them.
+     * One of an operator's channels.
      *
-     * @param input its receiving thread runs or tries to
-     * @param errno the error that stopped it; 0 for none
+     * @param input true if the channel's receiving thread runs or tries to
+     * @param errno the error that stopped that thread; 0 for none
      */
     record Channel(String name, String source, boolean input, int errno, boolean applier) {
         boolean stopped() {
@@ -39,9 +39,9 @@ final class OtherChannels implements AutoCloseable {
         }
     }
 
-    /** What the two servers say differently. */
+    /** The statements and answers that differ between MySQL and MariaDB. */
     interface Dialect {
-        /** Its result goes to {@link #channels}. */
+        /** The query that lists the channels; its result goes to {@link #channels}. */
         String listSql();
 
         List<Channel> channels(Rows rows);
@@ -50,7 +50,7 @@ final class OtherChannels implements AutoCloseable {
 
         String startInputSql(String channel);
 
-        /** For a person. */
+        /** The statement by which an operator starts the channel. */
         String startSql(String channel);
     }
 
@@ -59,7 +59,7 @@ final class OtherChannels implements AutoCloseable {
     private volatile List<Channel> present = List.of();
     private volatile boolean disturbed;
 
-    /** Those that went with the server's data when it was rebuilt. */
+    /** The channels that were lost with the server's data in a rebuild. */
     private volatile List<Channel> ended = List.of();
 
     private volatile List<String> problems = List.of();
@@ -70,21 +70,21 @@ final class OtherChannels implements AutoCloseable {
     }
 
     /**
-     * The group's own input was stopped, or the switch for acknowledgements turned.
+     * Notes that the group's own input was stopped, or that the switch for acknowledgements was turned.
      *
-     * @return there are others: {@link #look} must come soon
+     * @return true if there are other channels: {@link #look} must come soon then
      */
     boolean disturb() {
         disturbed = true;
         return !present.isEmpty();
     }
 
-    /** Those that were there at the last look. */
+    /** The channels that the last probe found. */
     List<Channel> present() {
         return present;
     }
 
-    /** A rebuild has put another server's data in the place of this one's, and with it went the channels' settings. */
+    /** Notes the channels whose settings were lost when a rebuild replaced this server's data. */
     void ended(List<Channel> channels) {
         ended = channels;
         for (Channel channel : channels) {
@@ -97,12 +97,12 @@ final class OtherChannels implements AutoCloseable {
                 + " ended with the rebuild, which replaced the server's data: set it up again";
     }
 
-    /** Sentences for an operator. */
+    /** The channels' problems, as sentences for an operator. */
     List<String> problems() {
         return problems;
     }
 
-    /** Sees to it that they go on. */
+    /** Probes the channels, and restarts the inputs that were disturbed. */
     void look(ServerProcess server, long deadlineNanos) throws SqlProblem {
         List<Channel> before = present;
         boolean all = disturbed;

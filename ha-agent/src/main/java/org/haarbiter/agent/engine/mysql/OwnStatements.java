@@ -16,9 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * FLUSH PRIVILEGES, ANALYZE TABLE and the like on a MariaDB replica get a GTID of the replica's own. With gtid_strict_mode the
- * primary's next transaction then stops the applier, since it has the same number. Where the binary log proves that nothing but such
- * statements came in between, the applier is helped past that one transaction. Data that only this server has is never passed over.
+ * Helps a MariaDB replica's applier past the replica's own harmless statements. FLUSH PRIVILEGES, ANALYZE TABLE and the like get a
+ * GTID of the replica's own. With gtid_strict_mode the primary's next transaction then stops the applier, since it has the same
+ * number. If the binary log proves that only such statements came in between, the applier is helped past that one transaction. Data
+ * that only this server has is never passed over.
  */
 final class OwnStatements {
     private static final Logger LOG = LoggerFactory.getLogger(OwnStatements.class);
@@ -30,7 +31,7 @@ final class OwnStatements {
     private static final long POLL_NANOS = 10_000_000;
     private static final long LONGEST = 1 << 18;
 
-    /** What changes no data, and what mariadb-binlog writes around each statement. Every line must be one of these. */
+    /** Matches statements that change no data, and the lines that mariadb-binlog writes around each statement. Every line must match. */
     private static final Pattern HARMLESS = Pattern.compile(
             "(?i)\\s*|#(?!##|\\d+ .*(_rows|Table_map)).*|/\\*.*|SET .*|DELIMITER .*|use `.*|ROLLBACK ?/\\*.*"
                     + "|(FLUSH|ANALYZE|OPTIMIZE|REPAIR|CHECK)\\s.*"
@@ -43,7 +44,7 @@ final class OwnStatements {
     private OwnStatements() {}
 
     /**
-     * For a replica whose applier has stopped with {@link #OUT_OF_ORDER}.
+     * Restarts an applier that has stopped with {@link #OUT_OF_ORDER}, if the replica's own statements changed no data.
      *
      * @param session stays usable
      */

@@ -5,14 +5,14 @@ import org.haarbiter.link.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is needed to keep a former primary's surplus and to replace a server's data.
+ * The settings for saving a former primary's surplus and for replacing a server's data.
  *
- * @param stateDirectory the agent's own, where it notes that a rebuild is under way
+ * @param stateDirectory the agent's own directory, where it notes that a rebuild is under way
  * @param toolsDirectory where the server's programs are looked for before PATH; null for PATH alone
- * @param stopCommand a shell command that stops the server and keeps it stopped; null where there is none
- * @param startCommand a shell command that starts the server; null where there is none
- * @param copyPort where the agents of MariaDB servers hand out copies, each at its server's host; 0 for nowhere
- * @param tls for these copies; null for plain connections
+ * @param stopCommand a shell command that stops the server and keeps it stopped; null if there is none
+ * @param startCommand a shell command that starts the server; null if there is none
+ * @param copyPort the port at which the agents of MariaDB servers hand out copies, each at its server's host; 0 for none
+ * @param tls the TLS settings for these copies; null for plain connections
  */
 public record RebuildSettings(
         Path stateDirectory,

@@ -5,26 +5,26 @@ import org.haarbiter.words.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the server says of its part in replication. Unlike {@link Probe} it takes locks: it may be missing while the
- * server still answers.
+ * The server's replication state, as the server reports it. Unlike {@link Probe}, reading it takes locks: it may be missing while
+ * the server still answers.
  *
- * @param source whom it is configured to follow; null where nobody
- * @param input the thread that receives: running, trying, or stopped
- * @param inputErrno the error that stopped or delays it; 0 for none
- * @param applier the thread that applies runs
- * @param applierErrno the error that stopped it; 0 for none
+ * @param source the source that the server is configured to follow; null for none
+ * @param input the state of the receiving thread: running, trying, or stopped
+ * @param inputErrno the error that stopped or delays the receiving thread; 0 for none
+ * @param applier true if the applier thread runs
+ * @param applierErrno the error that stopped the applier; 0 for none
  * @param received everything held, received or applied
- * @param inputs changes whenever something was heard from the source
- * @param acknowledging this server acknowledges what it receives, once its input runs
- * @param sourceSide commits here wait for acknowledgements, or would
- * @param acknowledgers replicas that acknowledge now; -1 where the plugin is missing
- * @param acknowledgersRequired how many a commit waits for without limit; 0 as well where {@link SwitchedOff} says that some may not
- *     have waited
+ * @param inputs a value that changes whenever something was heard from the source
+ * @param acknowledging true if this server acknowledges what it receives, once its input runs
+ * @param sourceSide true if commits here wait for acknowledgements, or would
+ * @param acknowledgers replicas that acknowledge now; -1 if the plugin is missing
+ * @param acknowledgersRequired how many acknowledgements a commit waits for without limit; also 0 if {@link SwitchedOff} says that
+ *     some commits may not have waited
  * @param waiting commits that wait for an acknowledgement now
- * @param acknowledged commits that have gone through with one, since the start
+ * @param acknowledged commits that have been acknowledged since the start
  * @param connections clients connected now
- * @param connectionsLimit the most that may be
- * @param refusedConnections how many have been turned away since the start
+ * @param connectionsLimit the most connections allowed
+ * @param refusedConnections connections that have been turned away since the start
  */
 record Replication(
         @Nullable Endpoint source,
@@ -46,14 +46,14 @@ record Replication(
         long connectionsLimit,
         long refusedConnections) {
 
-    /** The thread that receives. */
+    /** The state of the receiving thread. */
     enum Input {
         STOPPED,
         TRYING,
         RUNNING
     }
 
-    /** The same, but its input isn't known to work. */
+    /** A copy in which the input isn't known to work. */
     Replication trying() {
         return new Replication(
                 source,
@@ -76,7 +76,7 @@ record Replication(
                 refusedConnections);
     }
 
-    /** What was received is being applied without error; also where there is nobody to receive from. */
+    /** True if received changes are being applied without error, or if there is no source. */
     boolean applying() {
         return source == null || (applier && applierErrno == 0);
     }

@@ -6,8 +6,8 @@ import org.haarbiter.words.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells how long ago the source was heard, and how far applying is behind receiving, by this machine's monotonic clock
- * alone: the servers' time stamps are wall time of several machines. Confined to one thread, but for {@link #heardMillis}.
+ * Measures the lag of applying behind receiving, and how long ago the source was heard. It uses only this machine's monotonic clock:
+ * the servers' time stamps are wall time of several machines. Confined to one thread, but for {@link #heardMillis}.
  */
 final class ReplicationClock {
     private static final int SAMPLES = 512;
@@ -18,7 +18,7 @@ final class ReplicationClock {
     private @Nullable Endpoint source;
     private String inputs = "";
 
-    /** Commits waited for acknowledgements when it was looked at last, and since when none of them has gone through. */
+    /** Whether commits waited for acknowledgements at the last probe, and since when none of them has gone through. */
     private boolean waits;
 
     private long waitingNanos;
@@ -28,7 +28,7 @@ final class ReplicationClock {
     /** When the source was heard last; null where it never was. */
     private volatile @Nullable Long heardNanos;
 
-    /** The server was looked at. Of a source that was first seen now nothing has been heard yet. */
+    /** Takes in a probe of the server. A source that is seen for the first time counts as not heard yet. */
     void saw(Replication replication, Position applied, long nowNanos) {
         sawNanos = nowNanos;
         boolean stuck = waits && replication.waiting() > 0 && replication.acknowledged() == acknowledged;
@@ -71,14 +71,14 @@ final class ReplicationClock {
     }
 
     /**
-     * For how long commits had waited for acknowledgements without one going through, in ms, when the server was looked at last; 0 where none
-     * waited. Of a server that can't be looked at it isn't known that they still wait.
+     * The time for which commits had waited at the last probe without any being acknowledged, in ms; 0 if none waited. The time doesn't
+     * grow while the server can't be probed, since the commits aren't known to wait still.
      */
     long waitingMillis() {
         return waits ? (sawNanos - waitingNanos) / 1_000_000 : 0;
     }
 
-    /** For how long the oldest transaction that isn't applied yet has been here, in ms; 0 where all are applied. */
+    /** The lag: how long ago the oldest unapplied transaction was received, in ms; 0 if all are applied. */
     long lagMillis(long nowNanos) {
         Sample first = unapplied.peekFirst();
         return first == null ? 0 : (nowNanos - first.nanos()) / 1_000_000;

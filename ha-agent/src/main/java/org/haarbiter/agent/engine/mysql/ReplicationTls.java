@@ -3,20 +3,20 @@ package org.haarbiter.agent.engine.mysql;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a replica's connection to its source is encrypted. A connection that a person has set up stays as it is where it is only pointed to
- * another source, but for {@link Mode#VERIFIED}.
+ * The encryption of a replica's connection to its source. A connection that an operator has set up keeps its setting when it is only
+ * pointed to another source, except with {@link Mode#VERIFIED}.
  *
- * @param mode the choice
- * @param caFile a file that the server can read, with the certificates of those who may sign a source's; null but for
+ * @param mode the kind of encryption
+ * @param caFile a file that the server can read, with the authorities that may sign a source's certificate; null except with
  *     {@link Mode#VERIFIED}
  */
 public record ReplicationTls(Mode mode, @Nullable String caFile) {
 
-    /** The choices. */
+    /** The kinds of encryption. */
     public enum Mode {
         /**
-         * What the server does when it isn't told: MySQL 9 demands encryption and checks nothing; it reads the
-         * system's whole bundle of authorities at each connect, here 15 ms of a processor's time. MariaDB doesn't encrypt.
+         * The server's own default. MySQL 9 demands encryption and checks nothing; at each connect it reads the system's whole bundle of
+         * authorities, here 15 ms of processor time. MariaDB doesn't encrypt.
          */
         SERVER_DEFAULT,
         /** No encryption. */
@@ -47,7 +47,7 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
                 : "";
     }
 
-    /** Those for a connection that there wasn't before, beside these. */
+    /** The additional options for a connection that didn't exist before. */
     String anew(String prefix) {
         return mode == Mode.DISABLED ? ", " + prefix + "_SSL=0" : "";
     }

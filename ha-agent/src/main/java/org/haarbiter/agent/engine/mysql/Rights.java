@@ -5,11 +5,14 @@ import java.util.List;
 import java.util.Locale;
 import java.util.TreeSet;
 
-/** What the agent's account may do, and what it must. */
+/** The rights that the agent's account has, and those that it needs. */
 final class Rights {
     private final TreeSet<String> has = new TreeSet<>();
 
-    /** Empty where it has a role, whose rights aren't listed with its own: then nothing can be said. */
+    /**
+     * The account's name. Empty if the account has a role: a role's rights aren't listed with the account's own, so nothing can be
+     * judged.
+     */
     private String account = "";
 
     static String sql(String user) {
@@ -25,7 +28,7 @@ final class Rights {
         }
     }
 
-    /** Tells of what it lacks of the rights that an agent needs, the first few of which no promotion can do without. */
+    /** Reports the rights that the account lacks. They are an obstacle if a promotion needs one of them. */
     void judge(List<String> promotion, List<String> all, Findings found) {
         String grant = grant(all);
         if (!grant.isEmpty()) {
@@ -33,7 +36,7 @@ final class Rights {
         }
     }
 
-    /** Empty where it has all of these; else the statement that gives it the others. */
+    /** The statement that grants the account the needed rights that it lacks; empty if it has them all. */
     String grant(List<String> needed) {
         List<String> missing = new ArrayList<>(needed);
         missing.removeAll(has);

@@ -5,23 +5,23 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Keeps passwords that stand in statements out of what the server says of those statements. */
+/** Removes passwords from the server's messages about statements that contain them. */
 final class Secrets {
     private static final Pattern PASSWORD = Pattern.compile(
             "(?:PASSWORD\\s*=|IDENTIFIED\\s+BY)\\s*'((?:[^'\\\\]|''|\\\\.)*)'",
             Pattern.CASE_INSENSITIVE | Pattern.DOTALL);
 
-    /** The server repeats the statement from where it couldn't read on. */
+    /** The errors in which the server quotes the statement from where it couldn't parse it. */
     private static final List<Integer> QUOTING = List.of(1064, 1149);
 
-    /** Servers cut long values: the beginning of a password is one, too. */
+    /** The shortest beginning of a password that is hidden, too: servers shorten long values. */
     private static final int TELLING = 12;
 
     private static final String HIDDEN = "***";
 
     private Secrets() {}
 
-    /** The passwords in the statements, as they stand there and as they are. */
+    /** The passwords in the statements, both as written there and unescaped. */
     static List<String> in(String sql) {
         List<String> found = new ArrayList<>();
         Matcher matcher = PASSWORD.matcher(sql);
@@ -33,7 +33,7 @@ final class Secrets {
         return found;
     }
 
-    /** The server's message without these, and without the statement. */
+    /** The server's message without the secrets, and without the statement. */
     static String hidden(int code, String message, List<String> secrets) {
         if (QUOTING.contains(code)) {
             return "the server can't read the agent's statement: is its version one that the agent knows?";

@@ -4,13 +4,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The plugins of MySQL's semi-synchronous replication: without them their variables are unknown. Each member needs both, since it may
- * become a primary or a replica.
+ * The plugins of MySQL's semi-synchronous replication: without them their variables are unknown. Each member needs both, since it
+ * may become a primary or a replica.
  *
- * @param source commits here can wait for acknowledgements
- * @param replica the server can acknowledge what it receives
- * @param acknowledging it does, since its group wants acknowledgements
- * @param readOnly plugins can't be loaded, not even by root
+ * @param source true if commits here can wait for acknowledgements
+ * @param replica true if the server can acknowledge what it receives
+ * @param acknowledging true if the server does acknowledge, since its group wants acknowledgements
+ * @param readOnly true if plugins can't be loaded, not even by root
  */
 record SemiSync(boolean source, boolean replica, boolean acknowledging, boolean readOnly) {
     static final SemiSync UNKNOWN = new SemiSync(false, false, false, false);
@@ -18,7 +18,10 @@ record SemiSync(boolean source, boolean replica, boolean acknowledging, boolean 
     static final String SQL = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
             + " ('rpl_semi_sync_source_enabled','rpl_semi_sync_replica_enabled','super_read_only')";
 
-    /** Takes up to a second, in which the server answers nobody who asks for a global variable: it ends a thread that polls. */
+    /**
+     * The statement that loads the source plugin. It ends a polling thread, which takes up to a second; meanwhile the server answers no
+     * query for a global variable.
+     */
     private static final String LOAD_SOURCE = "INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'";
 
     private static final String LOAD_REPLICA = "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'";
@@ -32,7 +35,10 @@ record SemiSync(boolean source, boolean replica, boolean acknowledging, boolean 
                 variables.named("super_read_only").equals("ON"));
     }
 
-    /** Whoever acknowledges is in a group whose next primary must wait for others in turn; elsewhere it can be one without. */
+    /**
+     * Reports a missing plugin. A server that acknowledges needs the source plugin to be promoted, since its group's next primary must
+     * wait for replicas, too. Other servers can be the primary without it.
+     */
     void judge(Findings found) {
         if (!source) {
             found.obstacleIf(acknowledging, "it can't wait for acknowledgements: " + load());

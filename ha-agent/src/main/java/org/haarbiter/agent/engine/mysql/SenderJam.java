@@ -22,7 +22,10 @@ final class SenderJam {
     private static final String ENDING =
             "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting to finalize termination'";
 
-    /** By its heartbeats, each 100 ms, the sender finds out where this agent has gone without ending it. */
+    /**
+     * The statement that sets a session up as a replica's. By its heartbeats, every 100 ms, the sender notices if this agent has gone
+     * without ending it.
+     */
     private static final String AS_A_REPLICA = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
             + " @master_binlog_checksum=@@global.binlog_checksum, @master_heartbeat_period=100000000";
 
@@ -30,7 +33,7 @@ final class SenderJam {
 
     private static final int NO_SUCH_SESSION = 1094;
 
-    /** After so many looks it is tried only with each such number of them. */
+    /** After this many probes, the agent attaches only once in every such number of probes. */
     private static final int QUICK_TRIES = 10;
 
     private static final long LOOK_NANOS = 1_000_000_000;
@@ -40,14 +43,14 @@ final class SenderJam {
     private final MysqlSettings settings;
     private long nextNanos = System.nanoTime();
 
-    /** Looks in a row that have found such a thread. One says little: each sender passes through that state. */
+    /** The number of probes in a row that have found an ending sender. One says little: every sender passes through that state. */
     private int found;
 
     SenderJam(MysqlSettings settings) {
         this.settings = settings;
     }
 
-    /** The server takes writes, and this is how it stands. */
+    /** Checks a server that takes writes for a stuck sender, and tries to free it. */
     void look(Line line, ServerProcess server, Replication now, long deadline) throws SqlProblem {
         if (now.acknowledgers() >= now.acknowledgersRequired()) {
             found = 0;
@@ -87,13 +90,13 @@ final class SenderJam {
         }
     }
 
-    /** Encrypted where the server offers that, since the account may demand it. */
+    /** The proof for the agent's own attachment. The connection is encrypted if the server offers that, since the account may demand it. */
     private SourceProof proof() throws IOException, GeneralSecurityException {
         SourceProof replicas = SourceProof.of(settings.replicationTls(), true);
         return replicas.context() == null ? SourceProof.encrypted(true) : replicas;
     }
 
-    /** At once, so that the next look doesn't count it. */
+    /** Kills the agent's replica session at once, so that the next probe doesn't count it. */
     private static void detach(Line line, ServerProcess server, Session session) throws SqlProblem {
         try {
             line.run(server, "KILL " + session.connectionId(), System.nanoTime() + ATTACHED_NANOS);
@@ -104,7 +107,7 @@ final class SenderJam {
         }
     }
 
-    /** What people should know of it; null for nothing. */
+    /** A sentence for an operator about a stuck sender; null if there is nothing to report. */
     @Nullable
     String problem() {
         return found > 2 ? JAM + ": attach another replica, or restart this server" : null;

@@ -3,15 +3,15 @@ package org.haarbiter.agent.engine.mysql;
 import org.jspecify.annotations.Nullable;
 
 /**
- * By what servers are told apart in replication.
+ * The names by which replication tells servers apart.
  *
- * @param number {@code server_id}, which must be another on each
+ * @param number {@code server_id}, which must differ between servers
  * @param uuid {@code server_uuid}; empty on MariaDB, which has none
- * @param place host, port and data directory: the same only where it is the same server
+ * @param place host, port and data directory: equal only for the same server
  */
 record ServerNames(String number, String uuid, String place) {
 
-    /** Gives what {@link #of} reads. */
+    /** The query whose result {@link #of} reads. */
     static String sql(boolean mariadb) {
         return "SELECT @@server_id, " + (mariadb ? "''" : "@@server_uuid")
                 + ", CONCAT(@@hostname, ' ', @@port, ' ', @@datadir)";
@@ -21,7 +21,7 @@ record ServerNames(String number, String uuid, String place) {
         return new ServerNames(row.text(0, 0), row.text(0, 1), row.text(0, 2));
     }
 
-    /** Why two servers that are named so can't follow each other, with what to do; null where they can. */
+    /** The reason why two servers with these names can't follow each other, with the remedy; null if they can. */
     @Nullable
     String alike(ServerNames other) {
         if (!uuid.isEmpty() && uuid.equals(other.uuid)) {

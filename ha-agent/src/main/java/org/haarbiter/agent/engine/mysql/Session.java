@@ -42,13 +42,13 @@ final class Session implements AutoCloseable {
     /** Where the first event of a binary log stands. */
     private static final int FIRST_EVENT = 4;
 
-    /** How {@code caching_sha2_password} asks for the server's public key. */
+    /** The byte by which {@code caching_sha2_password} asks for the server's public key. */
     private static final byte PUBLIC_KEY = 2;
 
-    /** As clients number it: an account's authentication plugin isn't known here. */
+    /** The clients' error number for an account whose authentication plugin isn't known here. */
     static final int UNKNOWN_PLUGIN = 2059;
 
-    /** Nobody waits for a write: what is sent fits into the socket's buffer, unless the server reads nothing at all. */
+    /** The time limit of a write. Writes don't wait: the data fits into the socket's buffer, unless the server reads nothing at all. */
     private static final long WRITE_NANOS = 20_000_000;
 
     private enum Stage {
@@ -79,12 +79,12 @@ final class Session implements AutoCloseable {
     private String plugin = "";
     private byte[] nonce = {};
 
-    /** Why the other end isn't told of the account; null where it is. */
+    /** The reason why the account is withheld from the other end; null if it isn't withheld. */
     private @Nullable String distrust;
 
     private volatile boolean outstanding = true;
 
-    /** What stands in the statements under way and must stand in no message. The statements themselves aren't kept. */
+    /** The passwords in the statements under way, which must appear in no message. The statements themselves aren't kept. */
     private List<String> secrets = List.of();
 
     private Expected expected = Expected.HEAD;
@@ -103,7 +103,7 @@ final class Session implements AutoCloseable {
         return over(new Wire.Local(UnixSocket.connect(path)), user, password);
     }
 
-    /** Over a connection that is there, and is closed with this. */
+    /** A session over an existing connection, which is closed with the session. */
     static Session over(Wire connection, String user, String password) {
         return new Session(connection, user, password);
     }
@@ -112,7 +112,7 @@ final class Session implements AutoCloseable {
         return socket.peerPid();
     }
 
-    /** As the server says it; empty before its greeting. */
+    /** The version that the server reports; empty before its greeting. */
     String serverVersion() {
         return serverVersion;
     }
@@ -169,7 +169,7 @@ final class Session implements AutoCloseable {
         }
     }
 
-    /** Another program may listen there, or one that means harm. */
+    /** The problem for an unreadable answer: another program may listen there, or a malicious one. */
     private static SqlProblem unreadable(RuntimeException e) {
         return SqlProblem.lost("the server's answer can't be read: " + e);
     }
@@ -263,7 +263,7 @@ final class Session implements AutoCloseable {
         return Login.answer(plugin, nonce, password);
     }
 
-    /** The password itself is about to be sent. */
+    /** Throws if the password itself, which is about to be sent, could be overheard or mustn't be told to this server. */
     private void checkHidden(boolean hidden) throws SqlProblem {
         if (!password.isEmpty() && !(hidden && socket.tellsPassword())) {
             throw SqlProblem.refused(
@@ -271,7 +271,7 @@ final class Session implements AutoCloseable {
         }
     }
 
-    /** Takes its leave, so that the server doesn't log a connection that broke. */
+    /** Ends the session properly, so that the server doesn't log a broken connection. */
     void quit() throws SqlProblem {
         sequence = 0;
         write(new byte[] {COM_QUIT});
@@ -424,7 +424,7 @@ final class Session implements AutoCloseable {
         return SqlProblem.refused(code, Secrets.hidden(code, said, secrets));
     }
 
-    /** The next whole packet; on NO_ANSWER what has come of it is kept. */
+    /** The next whole packet; on NO_ANSWER the part received so far is kept. */
     private byte[] packet(long deadlineNanos) throws SqlProblem {
         while (true) {
             if (heldTo - heldFrom >= 4) {

@@ -14,12 +14,13 @@ import org.haarbiter.link.ServerTrust;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a server elsewhere must prove before it hears of the replication account: the same as for a replica here. Of one connection.
+ * The proof that a remote server must give before the agent reveals the replication account: the same as a replica here demands. An
+ * instance serves one connection.
  */
 final class SourceProof {
     private final @Nullable SSLContext context;
 
-    /** Null where anybody may answer. */
+    /** The check of the server's certificate; null if any server may answer. */
     private final @Nullable Checking certificate;
 
     private final boolean nobodyWill;
@@ -33,7 +34,10 @@ final class SourceProof {
         this.tellsPassword = tellsPassword;
     }
 
-    /** As replicas are told to connect. MariaDB's answer challenges, and tell their password to nobody who hasn't proved who he is. */
+    /**
+     * The proof that replicas are configured to demand. MariaDB replicas answer challenges, and tell their password to no server that
+     * hasn't proved its identity.
+     */
     static SourceProof of(ReplicationTls tls, boolean mariadb) throws IOException, GeneralSecurityException {
         return switch (tls.mode()) {
             case VERIFIED -> verified(Path.of(String.valueOf(tls.caFile())));
@@ -46,7 +50,7 @@ final class SourceProof {
         return new SourceProof(null, null, false, !mariadb);
     }
 
-    /** Nothing; encrypted where the server offers that. */
+    /** Demands no proof, but encrypts if the server offers that. */
     static SourceProof encrypted(boolean mariadb) throws GeneralSecurityException {
         return new SourceProof(context(new Trusting()), null, false, !mariadb);
     }
@@ -56,12 +60,12 @@ final class SourceProof {
         return new SourceProof(context(certificate), certificate, false, true);
     }
 
-    /** More than anybody can. */
+    /** A proof that no server can give. */
     static SourceProof impossible() {
         return new SourceProof(null, null, true, false);
     }
 
-    /** For the connection; null where it isn't to be encrypted. */
+    /** The TLS context for the connection; null if the connection isn't to be encrypted. */
     @Nullable
     SSLContext context() {
         return context;
@@ -77,7 +81,7 @@ final class SourceProof {
         return tellsPassword;
     }
 
-    /** What is missing, once the connection is encrypted as far as it will be; null where nothing is. */
+    /** The part of the proof that is missing once encryption is settled; null if nothing is missing. */
     @Nullable
     String missing(boolean encrypted) {
         if (nobodyWill) {
@@ -99,7 +103,7 @@ final class SourceProof {
         return context;
     }
 
-    /** As a replica that isn't told to check the certificate. */
+    /** Trusts any certificate, like a replica that isn't told to check it. */
     private static class Trusting extends ServerTrust {
         @Override
         public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket) {
@@ -108,13 +112,13 @@ final class SourceProof {
     }
 
     /**
-     * Lets the handshake end whatever it finds: a server counts handshakes that were broken off, and after 100 of them takes no
-     * connection from this host any more, its replicas' neither.
+     * Checks the certificate, but always lets the handshake finish. A server counts aborted handshakes; after 100 it refuses all
+     * connections from this host, including its replicas'.
      */
     private static final class Checking extends Trusting {
         private final X509ExtendedTrustManager authorities;
 
-        /** What speaks against the certificate; null once one was found right. */
+        /** The objection to the certificate; null once a certificate was found valid. */
         private volatile @Nullable String objection = "it showed no certificate";
 
         Checking(X509ExtendedTrustManager authorities) {

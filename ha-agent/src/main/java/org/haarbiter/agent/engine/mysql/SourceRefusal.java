@@ -9,17 +9,18 @@ import org.haarbiter.words.Fitness;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A source that can't send what a replica asks for says so within a second of each attempt, and until then the replica's input counts as
- * running. After such an answer it runs only once something has come. One thread.
+ * Remembers that a source has refused to send what the replica asks for. The source says so within a second of each attempt, and
+ * until then the replica's input seems to run. After a refusal the input counts as running only once something has arrived. One
+ * thread.
  */
 final class SourceRefusal {
-    /** Of MariaDB, and of MySQL, which has it in its text as well. */
+    /** The errors for a log that the source can't read: MariaDB's number, and MySQL's, whose text also contains MariaDB's. */
     private static final Set<Integer> CANT_READ_LOG = Set.of(1236, 13114);
 
     private @Nullable Endpoint source;
     private String heard = "";
 
-    /** The same, but where the source has refused and nothing has come since, its input only tries. */
+    /** The given state, but with the input only trying if the source has refused and nothing has arrived since. */
     Replication judged(Replication now) {
         String marks = now.inputs() + " " + now.received();
         if (CANT_READ_LOG.contains(now.inputErrno())) {
@@ -32,9 +33,9 @@ final class SourceRefusal {
     }
 
     /**
-     * What positions and the last error say for and against the server.
+     * The server's fitness, judged by its positions and its last error.
      *
-     * @param known what was found otherwise
+     * @param known the fitness from the other checks
      * @param lostMillis as {@link Fitness#lostMillis}
      */
     static Fitness fitness(Probe answer, @Nullable Replication now, Fitness known, long lostMillis) {

@@ -28,7 +28,7 @@ final class SourceTrial {
     private static final int OFFLINE = 3032;
     private static final int MUST_BE_SECURE = 3159;
 
-    /** Not the right to administer replicas, whose name begins in the same way. */
+    /** Matches the right to replicate, but not the right to administer replicas, whose name begins in the same way. */
     private static final Pattern MAY_REPLICATE =
             Pattern.compile("REPLICATION SLAVE(,| ON)|ALL PRIVILEGES ON \\*\\.\\*");
 
@@ -46,10 +46,10 @@ final class SourceTrial {
     }
 
     /**
-     * Why a replica couldn't follow it; null where it could, as far as can be told from here.
+     * The reason why a replica couldn't follow that server; null if it could, as far as can be told from here.
      *
-     * @param own how the server beside this agent calls itself; null where that isn't known
-     * @param certificate replicas here show a certificate of their own, which the agent hasn't got
+     * @param own the names of the server beside this agent; null if unknown
+     * @param certificate true if replicas here show a certificate of their own, which the agent hasn't got
      */
     @Nullable
     Unreached problem(@Nullable ServerNames own, boolean certificate) {
@@ -68,13 +68,17 @@ final class SourceTrial {
         }
     }
 
-    /** What its clients rely on, once it has let the account in; null before. */
+    /** The settings that the other server's clients rely on; null until that server has let the account in. */
     @Nullable
     Setup setup() {
         return setup;
     }
 
-    /** @param greetingOnly nothing can be said of the account */
+    /**
+     * Tries to log in at the other server with the replication account.
+     *
+     * @param greetingOnly true if nothing can be concluded about the account
+     */
     private @Nullable Unreached logIn(SourceProof proof, @Nullable ServerNames own, boolean greetingOnly) {
         try (Session session = Session.over(
                 NetworkWire.connect(server, proof, deadline),
@@ -127,8 +131,9 @@ final class SourceTrial {
     }
 
     /**
-     * For the primary, whose commits wait for the replicas that this lets in: the statement would wait for them, too, and keeps everybody from
-     * logging in meanwhile. So it is given there alone at first, and to all once they are in.
+     * The statements that mend the replication account on a primary whose commits wait for the locked-out replicas. A logged ALTER USER
+     * would wait for them too, and block all logins meanwhile. So it runs on the primary alone first, and for all servers once the
+     * replicas are in.
      */
     private String alter(String how) {
         String statement = "ALTER USER " + settings.replicationUser() + " " + how;

@@ -44,12 +44,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What MySQL and MariaDB have in common: being found, being looked at, and being killed. */
+/** The common part of the MySQL and MariaDB engines: finding, probing and killing the server. */
 abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEngine {
     /**
-     * For a server that is about to be opened: its first write waits for a follower to attach, and each follower's position is
-     * looked for from the beginning of the binary log. With 32,000 transactions in it a follower had the next one after 44 to
-     * 70 ms (MySQL 9.7) and 126 to 137 ms (MariaDB 10.11), from a new log after 20 to 28 and 4 to 6.
+     * The statement that starts a new binary log on a server that is about to be opened. The first write waits for a replica to attach,
+     * and each replica's position is searched from the beginning of the log. With 32,000 transactions in the log, a replica had the next
+     * one after 44 to 70 ms (MySQL 9.7). On MariaDB 10.11 it took 126 to 137 ms. From a new log it took 20 to 28 ms and 4 to 6 ms.
      */
     static final String NEW_BINARY_LOG = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS";
 
@@ -59,7 +59,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private static final int TOO_MANY_CONNECTIONS_OF_USER = 1203;
     static final int NO_PRIVILEGE = 1227;
 
-    /** For a database, a table, a column, a procedure, and in general. */
+    /** The errors for a missing privilege: on a database, a table, a column, a procedure, and in general. */
     private static final Set<Integer> NO_PRIVILEGES = Set.of(1044, 1142, 1143, 1370, NO_PRIVILEGE);
 
     static final int LOCK_WAIT_TIMEOUT = 1205;
@@ -68,7 +68,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private static final long FENCE_LOGIN_NANOS = 100_000_000;
     private static final long ASK_AGAIN_NANOS = 5_000_000;
 
-    /** So often it is looked whether patience is left. */
+    /** The interval at which a fence checks whether patience is left. */
     private static final long PATIENT_NANOS = 50_000_000;
 
     private static final long KEEP_NANOS = 5_000_000_000L;
@@ -111,16 +111,16 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** Commands under way that keep the server from answering others. */
     private final AtomicInteger heldUp = new AtomicInteger();
 
-    /** The newest look at replication, also for the commands; null until there is one of this process. */
+    /** The newest replication state, which commands use too; null until this process has reported one. */
     private volatile @Nullable Replication replication;
 
-    /** What the keeping thread has found wrong with the settings. */
+    /** The problems that the keeper thread has found in the settings. */
     private volatile List<String> checked = List.of();
 
-    /** What masters compare with other members'. */
+    /** The setup that the masters compare with other members'. */
     private volatile Setup setup = Setup.UNKNOWN;
 
-    /** As the check before has found them; null before the first. Belongs to the keeping thread. */
+    /** The setup that the previous check found; null before the first check. Only the keeper thread uses it. */
     private @Nullable Setup setupBefore;
 
     private volatile Findings judged = new Findings();
@@ -134,7 +134,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private final CopyJam copyJam;
     private final HeldLock heldLock;
 
-    /** Null for MySQL, which hasn't that fault. */
+    /** The remedy for a stuck binary log sender; null for MySQL, which doesn't have that fault. */
     private final @Nullable SenderJam senderJam;
 
     private final TurnedAway turnedAway = new TurnedAway("max_connections");
@@ -185,7 +185,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return -1;
     }
 
-    /** Learns about a new process what doesn't change while it runs. */
+    /** Learns the facts about a new server process that don't change while it runs. */
     abstract void attached(ServerProcess server, long deadlineNanos) throws SqlProblem;
 
     /** {@link Observation#restartDrops} of this run of the server. */
@@ -193,25 +193,28 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return false;
     }
 
-    /** Looks for settings that make the arbiter's promises void; sentences with what to do. */
+    /** Looks for settings that void the arbiter's promises. Returns a sentence for each, with the remedy. */
     abstract List<String> check(Session session, long deadlineNanos) throws SqlProblem;
 
-    /** What keeps it from being a primary, or its replicas from having what it has: of all that can change while it runs. */
+    /**
+     * Judges the settings that can change while the server runs. Reports those that keep it from being a primary, or its replicas from
+     * having all its data.
+     */
     abstract void judge(Session session, long deadlineNanos, Findings found) throws SqlProblem;
 
-    /** The same of what stays until its next start. */
+    /** Judges, in the same way, the settings that stay fixed until the server's next start. */
     abstract void judgeStart(Session session, long deadlineNanos, Findings found) throws SqlProblem;
 
     /** The statement that starts a stopped applier. */
     abstract String startApplierSql();
 
     /**
-     * Sees that those who will follow this server once it is promoted can log in without delay. Called at the start of each
-     * process and every few seconds.
+     * Makes sure that replicas can log in without delay once this server is promoted. Called at the start of each process and every few
+     * seconds.
      */
     void keepLoginsQuick(long deadlineNanos) {}
 
-    /** Asks what changes seldom: every few seconds. */
+    /** Asks the server for facts that seldom change. Called every few seconds. */
     void learn(ServerProcess server, long deadlineNanos) throws SqlProblem {}
 
     /** Why no other member can be rebuilt from this one; null where nothing is known to stand against it. */
@@ -220,30 +223,30 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return null;
     }
 
-    /** Replicas here show their source a certificate that a person gave them. */
+    /** True if replicas here show their source a certificate that an operator gave them. */
     abstract boolean showsCertificate(Line line, ServerProcess server, long deadlineNanos) throws SqlProblem;
 
-    /** Ends what the engine has of its own. */
+    /** Closes the resources of the specific engine. */
     void closeMore() {}
 
     /** The GRANT that gives the agent's account what it needs. */
     abstract String grant();
 
-    /** Makes the server refuse writes; waits for commits that are under way. */
+    /** The statement that makes the server refuse writes; it waits for commits that are under way. */
     abstract String refuseWritesSql();
 
     abstract String allowWritesSql();
 
     /**
-     * What the binary logs hold that the primary lacks; null for nothing.
+     * The transactions in the binary logs that the primary lacks; null if there are none.
      *
-     * @param probe what was just seen of the server
-     * @param now and of its replication
+     * @param probe the server's state, just probed
+     * @param now the server's replication state, just probed
      */
     abstract SurplusFile.@Nullable Contents surplus(
             String primaryPosition, Probe probe, Replication now, long deadlineNanos) throws EngineException;
 
-    /** Why a rebuild has to wait for what was received, and what to do where it would wait for ever. */
+    /** The text that says why a rebuild must wait for received changes, and what to do if it would wait for ever. */
     static String unapplied(Replication now, String stop) {
         return now.applier()
                 ? " are received and not applied yet: ask again"
@@ -251,10 +254,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                         + "; the rebuild then goes on";
     }
 
-    /** {@link #rebuild}, once at a time. Writes the marker before it destroys anything and removes it as the last thing. */
+    /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
     abstract void replaceData(Endpoint donor, Progress progress, long deadlineNanos) throws EngineException;
 
-    /** {@link #promote}, which has noted that writes may be open from now on. */
+    /** Does the work of {@link #promote}, which has noted that writes may be open from now on. */
     abstract void open(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException;
 
     // Commands that may open writes.
@@ -292,7 +295,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return mayOpen(() -> refuseNewWrites(System.nanoTime() + limit.toNanos()));
     }
 
-    /** Every client waits for this and for the position after it: one turn of the server's and the agent's threads for all. */
+    /**
+     * Refuses new writes and reads the position in one request. Every client waits for both, so they take only one turn of the server's
+     * and the agent's threads.
+     */
     private @Nullable Observation refuseNewWrites(long deadline) throws EngineException {
         String aim = "refusing new writes for a switch";
         ServerProcess server = server();
@@ -373,7 +379,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** For commands that rely on the server's history, or would change what a rebuild is just making. */
+    /**
+     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
+     * rebuild.
+     */
     final void requireWhole(String aim) throws EngineException {
         String why = notWhole();
         if (why != null) {
@@ -381,7 +390,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** The same for those that a server can bear whose log was reset: commits that wait there would hold up its rebuild. */
+    /**
+     * Throws if the server's data is incomplete, but accepts a server whose log was reset. For commands that such a server can bear:
+     * commits that wait there would hold up its rebuild.
+     */
     final void requireData(String aim) throws EngineException {
         if (replacing() || !marker.logReset()) {
             requireWhole(aim);
@@ -415,7 +427,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** A session of its own with whatever process serves the socket now. */
+    /** A new, separate session with the process that serves the socket now. */
     final Session console(long deadlineNanos) throws SqlProblem {
         Session session;
         try {
@@ -435,7 +447,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     // Other servers.
 
-    /** What clients of a source would notice here. */
+    /** The differences that a source's clients would notice on this server. */
     private record Unlike(Endpoint source, List<String> problems) {}
 
     @Override
@@ -498,7 +510,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return why == null ? seen : seen.whileRebuilding(why);
     }
 
-    /** Somebody has reset the log of a server that takes writes: it gives the same numbers to other transactions, which replicas skip. */
+    /**
+     * Detects that the log of a server that takes writes was reset. The server then gives used numbers to other transactions, which
+     * replicas skip.
+     */
     private void noticeReset(@Nullable Observation before, Observation now) {
         if (before == null
                 || !before.writable()
@@ -889,7 +904,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** Where the server doesn't answer, what was found before stands. */
+    /** Judges the server's settings. If the server doesn't answer, the earlier findings stay. */
     private void judge(ServerProcess server) throws SqlProblem {
         long deadline = System.nanoTime() + JUDGE_NANOS;
         Findings found = new Findings();
@@ -930,13 +945,13 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** From here on commits wait for as many as this agent says. */
+    /** Notes that, from now on, commits wait for as many acknowledgements as this agent has set. */
     final void acknowledgersSet() {
         switchedOff.forget();
         copyJam.forget();
     }
 
-    /** The group's own input was stopped, or acknowledging was switched: a person's channels must go on. */
+    /** Notes that the group's own input was stopped, or acknowledging was switched: an operator's channels must be kept going. */
     final void disturbedOthers() {
         if (others.disturb()) {
             LockSupport.unpark(keeper);
@@ -947,7 +962,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return others;
     }
 
-    /** On a session of its own: the statements are slow beside those that everything else waits for. */
+    /** Checks the settings on a session of its own: these statements are slower than the ones that everything else waits for. */
     private void checkSettings(ServerProcess server) throws SqlProblem {
         try (Line line = new Line(settings)) {
             long deadline = System.nanoTime() + CHECK_LIMIT_NANOS;
@@ -995,7 +1010,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** Settings that a running server takes no other value for. */
+    /** The settings that can't be changed while the server runs. */
     private static final Set<String> OF_START = Set.of("relay_log_recovery", "skip_replica_start", "init_rpl_role");
 
     /** Adds a problem where a setting isn't as it must be. */
@@ -1010,7 +1025,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
     }
 
-    /** Of a refusal for want of a privilege; the others, such as a full disk's, speak for themselves. */
+    /** The remedy for a refusal due to a missing privilege. Empty for other refusals, such as a full disk's, which speak for themselves. */
     private String mend(SqlProblem refusal) {
         return NO_PRIVILEGES.contains(refusal.code()) ? ": " + grant() : "";
     }
@@ -1026,18 +1041,18 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /**
-     * Asks for an effect in an emergency; what goes wrong is the next rung's business.
+     * Tries a statement once in an emergency; a failure is left to the next escalation step.
      *
-     * @param step what the log calls it
+     * @param step the step's name in the log
      */
     final boolean attempt(String step, boolean first, ServerProcess server, String sql, long deadline) {
         return insist(step, first, server, sql, deadline, Patience.NONE);
     }
 
     /**
-     * The same, again and again while patience is left: a server that is slow on a crowded machine gets there.
+     * Tries a statement in an emergency, repeatedly while patience is left: a slow server on a crowded machine gets there.
      *
-     * @param deadline at least until then, whatever patience is left
+     * @param deadline the attempt lasts at least until then, whatever patience is left
      */
     final boolean insist(
             String step, boolean first, ServerProcess server, String sql, long deadline, Patience patience) {
@@ -1083,8 +1098,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /**
-     * The last check before writes open. A fence's statement may still wait in the server for commits that nobody
-     * acknowledged; opening lets those go, and it would close the server again in their wake: it is ended first.
+     * Checks the lease one last time before writes open, after ending any outstanding fence statement. Such a statement may still wait
+     * in the server for unacknowledged commits. Opening releases those, and the statement would then close the server again.
      */
     final void requirePermission(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
         String aim = "ending an earlier fence's statement";
@@ -1115,8 +1130,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /**
-     * For a server that gets nowhere with what it must apply before it is opened or follows another. Not by offline_mode, which cuts its
-     * new replicas as well and spares the account of a backup.
+     * Cuts clients' sessions on a server that makes no progress with what it must apply before it opens or follows another source. This
+     * avoids offline_mode, which also cuts the server's new replicas and spares a backup's account.
      */
     final void cutSessions(long deadline) throws EngineException {
         String step = "cutting clients, of whom one may hold up replication";
@@ -1132,7 +1147,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         kill(server(), "a drill");
     }
 
-    /** The process that commands are for. */
+    /** Kills the server process that commands go to. */
     final ServerProcess server() throws EngineException {
         return watched.living();
     }
@@ -1157,8 +1172,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /**
-     * The last rung, for a server that may be taking writes. One that was last seen closed, a starting one say, is spared:
-     * slow is no reason to kill it, and its fence is asked for again.
+     * Kills a server that may be taking writes, as a fence's last step. A server that was last seen closed, such as a starting one, is
+     * spared. Slowness is no reason to kill it, and its fence is requested again.
      */
     final void killUnlessClosed(ServerProcess target, String why) throws EngineException {
         watched.openings().spareIfClosed(why);
@@ -1232,20 +1247,20 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return new EngineException(aim + ": " + e.getMessage() + mend, e);
     }
 
-    /** The statements of a whole look, for a command to end its own with; {@link #fresh} and {@link #seen} read them. */
+    /** The statements of a whole probe, which a command can append to its own; {@link #fresh} and {@link #seen} read their results. */
     final String lookSql() {
         return probeSql() + ";" + replicationSql();
     }
 
-    /** A fresh look at replication for a command. */
+    /** Probes replication anew for a command. */
     final Replication freshReplication(String aim, long deadline) throws EngineException {
         return fresh(run(aim, lookSql(), deadline), 0);
     }
 
     /**
-     * Replication as {@link #lookSql} showed it.
+     * The replication state in the results of {@link #lookSql}.
      *
-     * @param from the first of its results
+     * @param from the index of the first of those results
      */
     final Replication fresh(List<Rows> results, int from) {
         Replication now = readReplication(
@@ -1256,8 +1271,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /**
-     * The server as {@link #lookSql} showed it to a command; its condition, which a command can't judge, is that of the newest
-     * look. Null where that was of another process, or found it not running.
+     * The observation that a command got from {@link #lookSql}. A command can't judge the server's condition, so that comes from the
+     * newest probe. Null if that probe was of another process, or found the server not running.
      */
     final @Nullable Observation seen(ServerProcess server, List<Rows> results, int from) {
         Observation before = watched.lastRunning(server.instance());
@@ -1277,7 +1292,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                 before.fitness()));
     }
 
-    /** The newest look has shown everything up to the position applied: a process that has it goes on having it. */
+    /** True if the newest probe showed everything up to the position as applied. That stays true for the same process. */
     final boolean hasApplied(String upTo) {
         Observation seen = watched.last();
         ServerProcess server = watched.server();
@@ -1289,19 +1304,19 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /**
-     * Enough followers are attached already, as the one that goes ahead in a planned switch is: the first write waits for no
-     * other, so that there is no need of {@link #NEW_BINARY_LOG}.
+     * True if enough replicas are attached already, such as the replica that goes ahead in a planned switch. The first write then waits
+     * for no other replica, so {@link #NEW_BINARY_LOG} isn't needed.
      */
     static boolean followed(@Nullable Replication before, Promotion promotion) {
         return before != null && promotion.acknowledgers() > 0 && before.acknowledgers() >= promotion.acknowledgers();
     }
 
-    /** In a planned switch it still receives from the drained primary. */
+    /** True if the server still receives, as it does from the drained primary in a planned switch. */
     static boolean receives(@Nullable Replication before) {
         return before != null && before.input() != Replication.Input.STOPPED;
     }
 
-    /** The newest look at replication; null before the first. */
+    /** The newest replication state; null before the first probe. */
     final @Nullable Replication lastReplication() {
         return replication;
     }
@@ -1315,7 +1330,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return status.run(server, sql, deadline);
     }
 
-    /** On a session that nobody waits for but the thread that judges settings. */
+    /** Runs statements on a session that only the thread that judges settings waits for. */
     final List<Rows> runBeside(ServerProcess server, String sql, long deadline) throws SqlProblem {
         return judging.run(server, sql, deadline);
     }

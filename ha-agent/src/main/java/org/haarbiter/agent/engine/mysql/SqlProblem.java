@@ -4,8 +4,8 @@ import java.util.Set;
 import org.haarbiter.words.Printable;
 
 /**
- * A statement that has no result. Its message may be shown to anybody: it never has the statement in it, in which a password may
- * stand. Who asked says what the step was. What a server says may come from another host, and writes no lines of its own.
+ * The failure of a statement. The message may be shown to anybody: it never contains the statement, which may hold a password. The
+ * caller says what the step was. A server's text may come from another host, so it can't add lines of its own.
  */
 final class SqlProblem extends Exception {
     private static final long serialVersionUID = 1L;
@@ -13,10 +13,10 @@ final class SqlProblem extends Exception {
     /** The code of a server that doesn't take an account's password, or doesn't know the account. */
     static final int ACCESS_DENIED = 1045;
 
-    /** The same of an account whose password has expired, or that is locked. */
+    /** The error codes for a refused account: access denied, an expired password, or a locked account. */
     static final Set<Integer> OF_ACCOUNTS = Set.of(ACCESS_DENIED, 1820, 1862, 3118, 4151);
 
-    /** The three ways are kept apart: each means something else about the server. */
+    /** The three kinds of failure, each of which means something else about the server. */
     enum Kind {
         /** The server answered with an error. */
         REFUSED,
@@ -39,7 +39,7 @@ final class SqlProblem extends Exception {
         return new SqlProblem(Kind.REFUSED, code, "error " + code + ": " + message);
     }
 
-    /** The server is there, and nobody knows whether it is the right one. */
+    /** A problem for a server that answers, but hasn't proved to be the right one. */
     static SqlProblem distrusted(String why) {
         return new SqlProblem(Kind.REFUSED, 0, why);
     }

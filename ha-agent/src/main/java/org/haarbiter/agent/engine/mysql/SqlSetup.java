@@ -8,9 +8,9 @@ import org.haarbiter.words.Setup;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** Reads what clients of a MySQL or MariaDB server rely on, and no replica gets by itself. Stateless. */
+/** Reads the settings that clients of a MySQL or MariaDB server rely on, and that aren't replicated. Stateless. */
 final class SqlSetup {
-    /** Those of them that the server has. What none of its clients would notice isn't among them. */
+    /** The settings to compare, as far as the server has them. Settings that no client would notice are left out. */
     private static final List<String> ALIKE = List.of(
             Setup.MODES,
             "activate_all_roles_on_login",
@@ -61,7 +61,7 @@ final class SqlSetup {
             "updatable_views_with_limit",
             "wait_timeout");
 
-    /** Any account may ask for this. */
+    /** The queries for the setup, which any account may run. */
     static final String SQL = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('" + String.join("','", ALIKE) + "');"
             // Not NOW(): the session's zone may be another one, by init_connect.
             + "SELECT CONCAT(@@GLOBAL.time_zone, ' ', TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(),"
@@ -72,8 +72,8 @@ final class SqlSetup {
             + " ('AUTHENTICATION','STORAGE ENGINE','FTPARSER','FUNCTION','DATA TYPE') ORDER BY PLUGIN_NAME";
 
     /**
-     * Of MariaDB: those that somebody has changed while the server ran. What MySQL says of this changes with each session that sets one for itself
-     * (performance_schema.variables_info, 9.7).
+     * MariaDB's query for the settings that somebody has changed while the server ran. MySQL's answer to this changes with each session
+     * that sets one for itself (performance_schema.variables_info, 9.7).
      */
     static final String UNSAVED = "SELECT LOWER(GROUP_CONCAT(VARIABLE_NAME ORDER BY VARIABLE_NAME SEPARATOR ', ')) FROM"
             + " information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_ORIGIN='SQL' AND VARIABLE_NAME IN ('"
@@ -84,9 +84,10 @@ final class SqlSetup {
     private SqlSetup() {}
 
     /**
-     * After a power cut all servers of a group would have other settings at once. Null where nobody has changed one.
+     * A note about settings that a restart may undo; null if none was changed. After a power cut all servers of a group would have other
+     * settings at once.
      *
-     * @param names what {@link #UNSAVED} says
+     * @param names the result of {@link #UNSAVED}
      */
     static @Nullable String unsaved(String names) {
         return names.isEmpty()
@@ -95,7 +96,11 @@ final class SqlSetup {
                         + (names.contains(",") ? "them" : "it") + " into the configuration file";
     }
 
-    /** @param results of {@link #SQL} */
+    /**
+     * Reads the setup from the queries' results.
+     *
+     * @param results the results of {@link #SQL}
+     */
     static Setup of(List<Rows> results) {
         TreeMap<String, String> settings = new TreeMap<>();
         Rows variables = results.get(0);

@@ -3,11 +3,11 @@ package org.haarbiter.agent.engine.mysql;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells when a server that must apply what it has received gets nowhere. Mostly a reader is in the way then: one that holds a table lock,
- * or one with a transaction open on a table that the next change alters. One thread.
+ * Detects that a server makes no progress in applying what it has received. Mostly a reader is in the way: it holds a table lock, or
+ * has a transaction open on a table that the next change alters. One thread.
  */
 final class Standstill {
-    /** For so long replication may wait for readers, before they are cut. */
+    /** The time for which replication may wait for readers before they are cut. */
     static final long READERS_NANOS = 1_000_000_000;
 
     private static final long AGAIN_NANOS = 10_000_000_000L;
@@ -15,7 +15,11 @@ final class Standstill {
     private @Nullable String last;
     private long sinceNanos;
 
-    /** @param applied how far it has come */
+    /**
+     * True if the server has made no progress for so long that readers should be cut.
+     *
+     * @param applied the position that the server has applied
+     */
     boolean lasts(String applied, long nanos) {
         if (!applied.equals(last)) {
             last = applied;

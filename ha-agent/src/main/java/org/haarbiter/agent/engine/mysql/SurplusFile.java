@@ -32,7 +32,7 @@ final class SurplusFile {
     private static final FileAttribute<Set<PosixFilePermission>> OWNER_FILE =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
-    /** The state before a binary log's first transaction stands in one of its first events. */
+    /** The option that reads only a binary log's first events, which hold the state before its first transaction. */
     private static final String[] HEAD = {"--stop-position=1024"};
 
     private static final int LONGEST_SIGN = 200;
@@ -40,22 +40,22 @@ final class SurplusFile {
     private final Tools tools;
     private final Contents contents;
 
-    /** Which transactions, and how they look in what the program prints. */
+    /** The transactions to save, and how they look in the program's output. */
     interface Contents {
         /** The program that reads binary logs. */
         String program();
 
-        /** What makes it print exactly these transactions, with rows. */
+        /** The options that make the program print exactly these transactions, with rows. */
         List<String> options();
 
-        /** Names them: the same for the same transactions. */
+        /** A key for the transactions: the same transactions have the same key. */
         String key();
 
-        /** What the log's first lines say of the transactions before it; null where they don't. */
+        /** The transactions before a log, as its first lines state them; null if the lines don't state them. */
         @Nullable
         String before(List<String> lines);
 
-        /** None of these transactions is before a log that says this. */
+        /** True if none of these transactions comes before a log that begins with this state. */
         boolean noneIn(String before);
 
         /** The GTID of the transaction that begins with this line; null for any other line. */
@@ -65,11 +65,11 @@ final class SurplusFile {
         /** The line of history that a GTID belongs to. */
         String domain(String gtid);
 
-        /** Checks that these are all there are, and says which they are. */
+        /** Checks that all surplus transactions were found, and returns their positions. */
         String positions(Found found) throws EngineException;
     }
 
-    /** What a file holds: how many transactions, and the first and the last GTID of each domain. */
+    /** A file's contents: the number of transactions, and the first and the last GTID of each domain. */
     static final class Found {
         private long transactions;
         private final Map<String, String> first = new TreeMap<>();
@@ -100,9 +100,9 @@ final class SurplusFile {
     }
 
     /**
-     * Finds the file or makes it.
+     * Finds the surplus file, or creates it.
      *
-     * @param serverId for its name
+     * @param serverId the server's id, for the file's name
      * @param logs the server's binary logs, oldest first
      */
     Surplus keep(String serverId, List<Path> logs, Path directory, long deadlineNanos) throws EngineException {
@@ -145,7 +145,7 @@ final class SurplusFile {
         Tools.run(AIM, command, part, deadlineNanos);
     }
 
-    /** The last logs, back to one before which none of the transactions can be; all, where none says so. */
+    /** The newest logs, back to the one before which none of the transactions can be; all logs if no log shows that. */
     private List<Path> needed(Path program, List<Path> logs, long deadlineNanos) throws EngineException, IOException {
         for (int i = logs.size() - 1; i > 0; i--) {
             Path output = Tools.temporary("log");
@@ -165,7 +165,7 @@ final class SurplusFile {
         return logs;
     }
 
-    /** Lines may be as long as a row: only their beginnings are held. */
+    /** Counts the transactions in the file. Lines may be as long as a row, so only their beginnings are held. */
     private Found read(Path file) throws IOException {
         Found found = new Found();
         StringBuilder sign = new StringBuilder(LONGEST_SIGN);

@@ -18,23 +18,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tables of the applications': those that replicas are slow with, or lose, of which the primary's agent tells, and which there are, so that
- * masters see what a replica lacks. One thread.
+ * Examines the applications' tables. The primary's agent reports tables that replicas are slow with, or lose. Every agent reports
+ * which tables exist, so that the masters see what a replica lacks. One thread.
  */
 final class Tables {
     private static final Logger LOG = LoggerFactory.getLogger(Tables.class);
 
-    /** A replica reads such a table from its beginning for every few changed rows: with less in it nobody notices. */
+    /**
+     * The size from which a table without a key is reported. A replica scans such a table for every few changed rows; on a smaller one
+     * nobody notices.
+     */
     private static final int LARGE_BYTES = 64 << 20;
 
     private static final int TOLD = 3;
 
-    /** Databases of the server's own. */
+    /** The server's own databases. */
     private static final String OWN = "('mysql', 'sys')";
 
     /**
-     * Whether the server is read-only, then the largest tables without any key that it could find a row by, then of each database how many
-     * tables it has, with a digest of their names, and the same of indexes with their columns. Needs {@code SELECT ON mysql.*}.
+     * The queries about tables. They ask whether the server is read-only, then for the largest tables without any key to find a row by.
+     * Then come each database's table count with a digest of the names, and the same for indexes with their columns. Needs
+     * {@code SELECT ON mysql.*}.
      */
     private static final String SQL =
             "SELECT @@global.read_only;SELECT CONCAT(database_name, '.', table_name) FROM mysql.innodb_index_stats"
@@ -51,7 +55,7 @@ final class Tables {
                     + OWN
                     + " AND stat_name LIKE 'n\\_diff%' AND table_name NOT LIKE '#%' GROUP BY database_name";
 
-    /** MariaDB has no such databases. */
+    /** The query for read-only databases, which MariaDB doesn't have. */
     private static final String READ_ONLY = ";SELECT SCHEMA_NAME FROM information_schema.SCHEMATA_EXTENSIONS"
             + " WHERE OPTIONS LIKE '%READ ONLY=1%' ORDER BY SCHEMA_NAME";
 
@@ -60,18 +64,18 @@ final class Tables {
 
     private final boolean mariadb;
 
-    /** No statement tells these without a right to all data. */
+    /** The MyISAM tables, found by their files: no statement lists them without a right to all data. */
     private final List<String> myisam;
 
     private final TreeMap<String, String> compared = new TreeMap<>();
 
-    /** Looks at the files; where the agent can't read them, nothing is known. */
+    /** Looks for MyISAM tables in the data directory; finds none if the agent can't read the files. */
     Tables(Path dataDirectory, boolean mariadb) {
         this.mariadb = mariadb;
         this.myisam = ofMyisam(dataDirectory);
     }
 
-    /** Its results go to {@link #judge}. */
+    /** The queries whose results go to {@link #judge}. */
     String sql() {
         return mariadb ? SQL : SQL + READ_ONLY;
     }
@@ -110,14 +114,17 @@ final class Tables {
         return Setup.listed(digests);
     }
 
-    /** People paste it, and whoever may make tables chooses their names. */
+    /**
+     * The ALTER TABLE statement for a message, without the table's name unless that is plain. Operators paste the statement, and any
+     * user who may create tables chooses their names.
+     */
     private static String alter(String table, String how) {
         return "ALTER TABLE " + (PLAIN.matcher(table).matches() ? table : "...") + " " + how;
     }
 
     /**
-     * Adds what there is to be compared, and what a copy of this server would lack: the clone plugin makes these tables empty. MariaDB's
-     * backup copies them.
+     * Adds the values to compare, and the tables that a copy of this server would lack. The clone plugin leaves MyISAM tables empty;
+     * MariaDB's backup copies them.
      */
     Setup addTo(Setup setup) {
         Setup more = setup;
@@ -143,7 +150,10 @@ final class Tables {
         return found.stream().distinct().sorted().limit(TOLD).toList();
     }
 
-    /** Nothing where it can't be read: a file system has directories of its own, and databases are dropped meanwhile. */
+    /**
+     * The directory's matching entries; none if it can't be read. A file system has directories of its own, and databases may be dropped
+     * meanwhile.
+     */
     private static List<Path> listed(Path directory, String pattern) {
         List<Path> found = new ArrayList<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, pattern)) {
@@ -154,7 +164,7 @@ final class Tables {
         return found;
     }
 
-    /** As people call what is stored under that name: without the ending and the partition, and with letters for their numbers. */
+    /** The name that users know for a stored name: without the file ending and the partition, and with encoded characters decoded. */
     private static String name(String stored) {
         return ENCODED.matcher(stored.replaceFirst("(#[Pp]#.*)?\\.MYD$", ""))
                 .replaceAll(letter ->

@@ -30,9 +30,9 @@ final class Tools {
     }
 
     /**
-     * Where the program is. MariaDB installs links by MySQL's names: for MySQL those are passed over.
+     * The program's path. MariaDB installs links under MySQL's names: for MySQL those are skipped.
      *
-     * @throws EngineException where it is nowhere, with the setting that says where
+     * @throws EngineException if the program isn't found; the message names the setting for its directory
      */
     Path find(String name) throws EngineException {
         List<String> refused = new ArrayList<>();
@@ -93,9 +93,9 @@ final class Tools {
     }
 
     /**
-     * Runs it to its end, with its output appended to a file.
+     * Runs the command to its end, with its output appended to a file.
      *
-     * @throws EngineException with its last words where it fails, and where the time runs out
+     * @throws EngineException if the command fails, with the end of its error output, or if the time runs out
      */
     static void run(String aim, List<String> command, Path output, long deadlineNanos) throws EngineException {
         Path complaints = temporary("complaints");
@@ -119,9 +119,10 @@ final class Tools {
     }
 
     /**
-     * Runs a command of the settings by the shell, at the agent's own priority. No message has it in it: there may be a password.
+     * Runs a command from the settings in the shell, at the agent's own priority. No message contains the command: it may hold a
+     * password.
      *
-     * @param aim says which command it is
+     * @param aim names the command in messages
      * @throws EngineException as {@link #run}
      */
     static void shell(String aim, String command, long deadlineNanos) throws EngineException {
@@ -144,7 +145,7 @@ final class Tools {
         }
     }
 
-    /** Its exit code; a process that doesn't end in time is killed, and that is an exception. */
+    /** Waits for the process, and returns its exit code. Kills it and throws if it doesn't end in time. */
     static int await(Process process, String what, long deadlineNanos) throws EngineException {
         try {
             if (process.waitFor(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
@@ -167,7 +168,7 @@ final class Tools {
         }
     }
 
-    /** The end of what it wrote, on one line. */
+    /** The end of a program's output file, on one line. */
     static String lastWords(Path file) throws IOException {
         try (RandomAccessFile text = new RandomAccessFile(file.toFile(), "r")) {
             long from = Math.max(0, text.length() - LAST_WORDS);
@@ -178,7 +179,7 @@ final class Tools {
         }
     }
 
-    /** A file of the agent's own that isn't needed any more; one that stays harms nobody. */
+    /** Deletes a file of the agent's own that isn't needed any more; a file that stays does no harm. */
     static void discard(Path file) {
         if (file.toFile().exists() && !file.toFile().delete()) {
             file.toFile().deleteOnExit();

@@ -18,18 +18,22 @@ import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where an agent proves to the masters who it is, its server should be as careful. What isn't is said, with what mends it; where agents
- * speak in the clear, the network is trusted anyhow. The end of the server's certificate is always told.
+ * Reports a server's security weaknesses, each with its remedy. If an agent authenticates itself to the masters, its server should
+ * be as careful. If agents speak in the clear, the network is trusted anyhow. The expiry of the server's certificate is always
+ * reported.
  */
 final class Weaknesses {
-    /** The server may be told another directory, or none at all, which only MySQL knows. */
+    /**
+     * MySQL's queries for secure_file_priv and the source's certificate check. That setting may name another directory, or none at all,
+     * which only MySQL allows.
+     */
     private static final String MYSQL = "SELECT COALESCE(@@GLOBAL.secure_file_priv,'none');"
             + "SELECT SSL_VERIFY_SERVER_CERTIFICATE AS checked, HOST AS host, PORT AS port FROM performance_schema.replication_connection_configuration"
             + " WHERE CHANNEL_NAME='' AND HOST<>''";
 
     private static final String MARIADB = "SELECT COALESCE(@@GLOBAL.secure_file_priv,'');SHOW SLAVE STATUS";
 
-    /** As OpenSSL prints times, with two spaces before a day of one digit. */
+    /** The format in which OpenSSL prints times, with two spaces before a day of one digit. */
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("MMM d HH:mm:ss yyyy z", Locale.ROOT);
 
     private Weaknesses() {}
@@ -47,7 +51,10 @@ final class Weaknesses {
         }
     }
 
-    /** MariaDB tells the end only to clients that speak TLS, which the agent doesn't on the server's own host: its file has it, too. */
+    /**
+     * Checks the expiry of MariaDB's certificate by its file. MariaDB reports the expiry only to TLS clients, and the agent uses no TLS
+     * on the server's own host.
+     */
     private static @Nullable String mariadbCertificate(Session session, long deadlineNanos) throws SqlProblem {
         Rows paths = session.run("SELECT @@global.datadir, @@global.ssl_cert", deadlineNanos)
                 .get(0);

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /** The bytes between the agent and a server. Deadlines are by {@link System#nanoTime}. */
 interface Wire extends AutoCloseable {
     /**
-     * Reads what there is.
+     * Reads the bytes that are available.
      *
      * @return number of bytes, at least 1; 0 when the deadline passed before any came
      * @throws java.io.EOFException at the end
@@ -17,23 +17,23 @@ interface Wire extends AutoCloseable {
     /** Writes everything. */
     void write(byte[] from, int length, long deadlineNanos) throws IOException;
 
-    /** Nobody else can read what is sent: a password may go in clear. */
+    /** True if nobody else can read what is sent, so that a password may go in clear. */
     boolean secret();
 
-    /** How much one answer may have, in bytes: a server of another host may answer anything, and an agent without memory ends. */
+    /** The size limit of one answer, in bytes. A server on another host may answer anything, and an agent that runs out of memory ends. */
     int mostBytes();
 
-    /** Who is at the other end may be told the password itself, in clear or encrypted, where it asks for that. */
+    /** True if the other end may be told the password itself, in clear or encrypted, when it asks for that. */
     boolean tellsPassword();
 
-    /** Why the other end, once encryption was or wasn't agreed on, must hear nothing of the account; null where it may. */
+    /** The reason why the account must be withheld from the other end, once encryption is settled; null if it needn't be. */
     @Nullable
     String distrust();
 
-    /** It is to be encrypted where the server offers that. */
+    /** True if the connection is to be encrypted when the server offers that. */
     boolean wantsTls();
 
-    /** Encrypts what follows; once, and only where it {@linkplain #wantsTls() is to be}. */
+    /** Encrypts all further traffic. Call it once, and only if the connection {@linkplain #wantsTls() is to be} encrypted. */
     void encrypt(long deadlineNanos) throws IOException;
 
     /** The pid of the process at the other end. */
@@ -45,7 +45,7 @@ interface Wire extends AutoCloseable {
     @Override
     void close();
 
-    /** To the server beside the agent. */
+    /** A connection to the server beside the agent. */
     record Local(UnixSocket socket) implements Wire {
         @Override
         public int read(byte[] into, int offset, int length, long deadlineNanos) throws IOException {

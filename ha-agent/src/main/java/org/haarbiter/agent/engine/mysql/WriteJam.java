@@ -10,22 +10,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Clears two things out of a primary's way that let no write through though nothing is broken:
+ * Removes two obstacles that block all writes on a primary though nothing is broken:
  *
  * <ul>
- *   <li>Commits that wait for replicas fill {@code max_connections}, and no replica can connect any more. The limit is raised until they have.
- *   <li>Somebody held a lock on a replica, such as a backup's {@code FLUSH TABLES WITH READ LOCK}, and it was promoted. Where nobody gets a write
- *       through after a promotion, whoever was connected before is cut.
+ *   <li>Commits that wait for replicas fill {@code max_connections}, and no replica can connect any more. The limit is raised until
+ *       replicas have connected.
+ *   <li>A session held a lock on a replica, such as a backup's {@code FLUSH TABLES WITH READ LOCK}, and that replica was promoted.
+ *       If no write comes through after a promotion, the sessions from before it are cut.
  * </ul>
  *
- * <p>{@link #promoted} and {@link #cutAll} from any thread, the rest from the one that looks at the server.
+ * <p>Any thread may call {@link #promoted} and {@link #cutAll}; the rest is for the thread that probes the server.
  */
 final class WriteJam {
     private static final Logger LOG = LoggerFactory.getLogger(WriteJam.class);
     private static final long LOOK_NANOS = 1_000_000_000;
     private static final int LEAST_ROOM = 5;
 
-    /** Of a crowd the rest is cut by the next look. */
+    /** The most sessions that are cut at once; the next probe cuts the rest. */
     static final int MOST_CUT = 1_000;
 
     private final MysqlSettings settings;
@@ -33,37 +34,42 @@ final class WriteJam {
 
     private final AtomicInteger promotions = new AtomicInteger();
 
-    /** Of these, the one that the following are of. */
+    /** The number of the promotion that the following fields describe. */
     private int promotion;
 
-    /** Nobody is known to have written since it. */
+    /** True while no write is known to have succeeded since the promotion. */
     private boolean untried;
 
     private long openedNanos;
 
-    /** Where it stood when that was seen first. */
+    /** The server's position at the first probe after the promotion. */
     private @Nullable Position opened;
 
     private long lookedNanos;
 
-    /** The newest connection soon after the promotion; 0 where it isn't known yet. */
+    /** The id of the newest connection soon after the promotion; 0 while it is unknown. */
     private long newest;
 
-    /** {@code max_connections} as people have set it; 0 while it is that. */
+    /** {@code max_connections} as operators have set it; 0 while that value is in force. */
     private long usualLimit;
 
-    /** @param sessionsSql gives each client's session: {@code ID}, {@code USER}, {@code COMMAND}, and {@code TIME} in s that it has been at that */
+    /**
+     * Creates the watcher for one server.
+     *
+     * @param sessionsSql the query for each client's session: {@code ID}, {@code USER}, {@code COMMAND}, and the {@code TIME} in s spent
+     *     on that command
+     */
     WriteJam(MysqlSettings settings, String sessionsSql) {
         this.settings = settings;
         this.sessionsSql = sessionsSql;
     }
 
-    /** The server takes writes from here on. */
+    /** Notes that the server takes writes from now on. */
     void promoted() {
         promotions.incrementAndGet();
     }
 
-    /** What people should know of it; null for nothing. */
+    /** A sentence for an operator about the raised connection limit; null if the limit isn't raised. */
     @Nullable
     String problem(Replication now) {
         return usualLimit == 0
@@ -72,7 +78,7 @@ final class WriteJam {
                         + " for now: raise it from " + usualLimit;
     }
 
-    /** The server takes writes, and this is how it stands. */
+    /** Checks a server that takes writes for both obstacles, and removes them. */
     void look(Line line, ServerProcess server, Position applied, Replication now, long deadline) throws SqlProblem {
         makeRoom(line, server, now, deadline);
         if (promotion != promotions.get()) {
@@ -134,15 +140,15 @@ final class WriteJam {
     }
 
     /**
-     * Cuts everybody's session but those of the agent and of replicas. Any thread.
+     * Cuts all sessions except those of the agent and of replicas. Any thread.
      *
-     * @return how many
+     * @return the number of sessions cut
      */
     int cutAll(Line line, ServerProcess server, long deadline) throws SqlProblem {
         return cut(line, server, deadline, false);
     }
 
-    /** The same, but for clients on the server's own host that came by its socket: {@code SESSIONS} must tell the host. */
+    /** Cuts clients' sessions, except local ones that came by the server's socket. {@code SESSIONS} must give each session's host. */
     int cutRemote(Line line, ServerProcess server, long deadline) throws SqlProblem {
         return cut(line, server, deadline, true);
     }
@@ -183,9 +189,9 @@ final class WriteJam {
     }
 
     /**
-     * Who was connected before the promotion, where a statement has waited for a second that began after it; nobody otherwise.
+     * The sessions from before the promotion, if a statement that began after it has waited for a second; otherwise none.
      *
-     * @param seconds since the promotion
+     * @param seconds the time since the promotion
      */
     private List<Long> inTheWay(Rows sessions, long newestBefore, long seconds) {
         boolean waits = false;

@@ -3,7 +3,7 @@ package org.haarbiter.agent.engine.redis;
 import java.util.List;
 import java.util.Locale;
 
-/** What the agent's account on the server must be allowed, and no more. */
+/** The rights that the agent's account needs on the server, and no more. */
 final class Account {
     private static final List<String> RIGHTS = List.of(
             "+ping",
@@ -23,7 +23,7 @@ final class Account {
             "+acl|dryrun",
             "+acl|list");
 
-    /** Each of them, and what the agent logs in with, may have another name on the server ({@code rename-command}). */
+    /** The commands that the agent uses, including the one to log in. Each may have another name on the server ({@code rename-command}). */
     static final List<String> COMMANDS = List.of(
             "ACL", "AUTH", "BGSAVE", "CLIENT", "CONFIG", "FAILOVER", "FUNCTION", "INFO", "PING", "REPLICAOF", "SCRIPT");
 
@@ -38,30 +38,33 @@ final class Account {
             new String[] {"CONFIG", "SET", "no-such-setting", "0"},
             new String[] {"BGSAVE", "no-such-argument"});
 
-    /** These have no such form: {@code ACL DRYRUN} tells, where the account may ask it. */
+    /** The commands that have no harmless form. {@code ACL DRYRUN} checks them, if the account may use it. */
     static final List<String[]> UNTRIED = List.<String[]>of(
             new String[] {"CLIENT", "UNPAUSE"},
             new String[] {"SCRIPT", "KILL"},
             new String[] {"FUNCTION", "KILL"},
             new String[] {"FAILOVER", "ABORT"});
 
-    /** What a server must allow to the account of its replicas. */
+    /** The commands that a server must allow to its replicas' account. */
     static final List<String[]> OF_REPLICAS =
             List.<String[]>of(new String[] {"PSYNC", "?", "-1"}, new String[] {"REPLCONF", "capa", "eof"});
 
     private Account() {}
 
-    /** A switch succeeds without it: what only this server holds isn't saved then, or a script's end takes its server's. */
+    /**
+     * True if a switch succeeds without this command. Data that only this server holds isn't saved then, or ending a script takes
+     * killing its server.
+     */
     static boolean spared(String... command) {
         return List.of("BGSAVE", "SCRIPT", "FUNCTION", "FAILOVER").contains(command[0]);
     }
 
-    /** The server's answer to a command that it doesn't have, or has under another name. */
+    /** True if the answer says that the server doesn't have the command, or has it under another name. */
     static boolean unknown(String answer) {
         return answer.toLowerCase(Locale.ROOT).contains("unknown command");
     }
 
-    /** What an operator does about a command that the server refuses to the agent. */
+    /** A sentence that tells an operator what to do about a command that the server refuses to the agent. */
     static String refused(String command, String argument, String answer, String user) {
         if (unknown(answer)) {
             return "the server has no command " + command
@@ -77,7 +80,7 @@ final class Account {
                 + right.toLowerCase(Locale.ROOT);
     }
 
-    /** Makes it. */
+    /** The command that creates the agent's account. */
     static String statement(String user) {
         return "ACL SETUSER " + user + " on >PASSWORD nocommands resetkeys resetchannels " + String.join(" ", RIGHTS);
     }

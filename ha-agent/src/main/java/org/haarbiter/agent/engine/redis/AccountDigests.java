@@ -14,11 +14,11 @@ import org.haarbiter.words.Release;
 import org.haarbiter.words.Setup;
 
 /**
- * The accounts that clients may use, as digests. Servers don't replicate accounts, so the next primary may lack one or have another password
- * for it, and only members of the group can compare theirs.
+ * The accounts that clients may use, as digests. Servers don't replicate accounts, so the next primary may lack one or have another
+ * password for it. Only members of the group can compare their digests.
  *
- * <p>No password can be guessed by a digest. Its key follows from the password that replicas log in with, which all members have, by so
- * many rounds that trying words is slow. And a digest is so short that one of 65,536 passwords fits by chance. One thread.
+ * <p>No password can be guessed from a digest. The key is derived from the replicas' password, which all members have, in so many
+ * rounds that trying words is slow. And a digest is so short that one of 65,536 passwords fits by chance. One thread.
  */
 final class AccountDigests {
     private static final String ALGORITHM = "HmacSHA256";
@@ -32,10 +32,10 @@ final class AccountDigests {
     /**
      * Digests of the enabled accounts.
      *
-     * @param list each as {@code ACL LIST} has it
-     * @param own accounts that no client uses; the default one is never among them
-     * @param version the server's: another one may write the same account in another way
-     * @param password that replicas log in with; empty for none, and then passwords aren't compared
+     * @param list the accounts, each as {@code ACL LIST} has it
+     * @param own accounts that no client uses; the default account is never among them
+     * @param version the server's version: another version may write the same account in another way
+     * @param password the password that replicas log in with; empty for none, and then passwords aren't compared
      */
     Setup digests(List<String> list, List<String> own, String version, String password) {
         if (!password.equals(keyed)) {
@@ -53,7 +53,10 @@ final class AccountDigests {
         return Setup.ofAccounts(Release.of(version) + "/" + digest("kind"), digests, this::digest);
     }
 
-    /** The order of categories matters. That of passwords doesn't, and Redis 7.0 lists single commands in another one after each start. */
+    /**
+     * An account's rules in a canonical order. The order of categories matters, that of passwords doesn't. Redis 7.0 lists single
+     * commands in another order after each start.
+     */
     private static String canonical(List<String> words, boolean withPasswords) {
         List<String> passwords =
                 words.stream().filter(word -> word.startsWith("#")).sorted().toList();

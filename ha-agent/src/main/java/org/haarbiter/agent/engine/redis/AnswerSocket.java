@@ -16,8 +16,8 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection on which one can wait for an answer to begin, give up and wait again later: to Jedis a read that has timed out is
- * the end of the connection, but a server that stood still goes on and answers what it was asked before. One thread at a time.
+ * A connection on which a caller can wait for an answer to begin, give up, and wait again later. Jedis treats a read timeout as the
+ * end of the connection, but a stalled server goes on and answers the earlier request. One thread at a time.
  */
 final class AnswerSocket extends Socket {
     private static final int BUFFER_BYTES = 16 * 1024;
@@ -28,9 +28,9 @@ final class AnswerSocket extends Socket {
     private volatile long deadlineNanos;
 
     /**
-     * Over a connection that is there.
+     * Wraps an existing connection.
      *
-     * @param limits what may be answered; null for the server beside this agent, which is believed
+     * @param limits the limits on answers; null for the server beside this agent, which is trusted
      */
     AnswerSocket(Socket connected, @Nullable ShortAnswers limits, long deadlineNanos) throws IOException {
         this.socket = connected;
@@ -85,7 +85,7 @@ final class AnswerSocket extends Socket {
                 : null;
     }
 
-    /** Reads wait until then, by {@link System#nanoTime}. */
+    /** Sets the deadline for reads, by {@link System#nanoTime}. */
     void until(long nanos) {
         deadlineNanos = nanos;
     }
@@ -171,7 +171,7 @@ final class AnswerSocket extends Socket {
         return socket.getOutputStream();
     }
 
-    /** Each wait has its own limit: {@link #until}. */
+    /** Does nothing: each wait has its own limit, set by {@link #until}. */
     @Override
     public synchronized void setSoTimeout(int millis) {}
 

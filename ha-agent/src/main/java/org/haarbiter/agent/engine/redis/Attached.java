@@ -5,11 +5,11 @@ import org.haarbiter.agent.process.ServerProcess;
 /**
  * The process that serves the address.
  *
- * @param runId what the server calls this run of it; empty where it has never answered
+ * @param runId the server's name for its current run; empty if it has never answered
  */
 record Attached(ServerProcess process, String runId) {
 
-    /** Names the process for ever. */
+    /** The permanent name of the process. */
     String instance() {
         return process.instance();
     }

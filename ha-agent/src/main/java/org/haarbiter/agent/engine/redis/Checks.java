@@ -27,7 +27,10 @@ final class Checks {
 
     private static final long LEAST_BACKLOG_BYTES = 16L << 20;
 
-    /** A list of limits; that of clients comes first. People raise that of replicas on one server, for a copy. */
+    /**
+     * The setting with a list of output limits, of which the clients' comes first. Operators raise the replicas' limit on a single
+     * server, for a copy.
+     */
     private static final String OUTPUT_LIMIT = "client-output-buffer-limit";
 
     private static final String[] SETTINGS = {
@@ -59,7 +62,7 @@ final class Checks {
         Setup.DATABASES
     };
 
-    /** Of these, those that the server has are told alike. */
+    /** The settings that members should have alike; those that the server has are reported. */
     private static final List<String> ALIKE = List.of(
             "notify-keyspace-events",
             Setup.DATABASES,
@@ -70,19 +73,19 @@ final class Checks {
             "proto-max-bulk-len",
             "timeout");
 
-    /** What applications use, and people take away by {@code rename-command}. */
+    /** The commands that applications use, and that operators often remove by {@code rename-command}. */
     private static final List<String> OFTEN_RENAMED =
             List.of("EVAL", "EVALSHA", "FLUSHALL", "FLUSHDB", "KEYS", "RENAME", "SCRIPT", "SORT");
 
     private static final String[] ACCOUNTS = {"ACL", "LIST"};
 
-    /** Any account that may ask for INFO may ask for this part. */
+    /** The command that lists the loaded modules. Any account that may use INFO may ask for this section. */
     private static final String[] LOADED = {"INFO", "modules"};
 
-    /** Part of Valkey 9 and of Redis 8: nobody can load them into an older server, or need to. */
+    /** The modules that are part of Valkey 9 and Redis 8: nobody can load them into an older server, or needs to. */
     private static final List<String> BUILT_IN = List.of("lua", "vectorset");
 
-    /** Who listens to messages; a Sentinel has such a connection to each server that it watches. */
+    /** The command that lists the subscribers. A Sentinel has such a connection to each server that it watches. */
     private static final String[] SUBSCRIBERS = {"CLIENT", "LIST", "TYPE", "pubsub"};
 
     private static final Pattern SENTINEL = Pattern.compile("addr=(\\S+):\\d+ .*name=sentinel-\\w+-pubsub");
@@ -90,11 +93,11 @@ final class Checks {
     private static final Pattern MODULE = Pattern.compile("(?m)^module:name=([^,\r]+)");
 
     /**
-     * Sentences for an operator.
+     * The findings of the checks, with sentences for an operator.
      *
-     * @param obstacles what would fail in a promotion or a fence
-     * @param setup what members should have alike
-     * @param lastChoice any other that could take over is better
+     * @param obstacles the faults that would make a promotion or a fence fail
+     * @param setup the values that members should have alike
+     * @param lastChoice true if any other member that could take over is better
      */
     record Found(List<String> problems, List<String> obstacles, Setup setup, boolean lastChoice) {
         static final Found NOTHING = new Found(List.of(), List.of(), Setup.UNKNOWN, false);
@@ -105,7 +108,11 @@ final class Checks {
     private final AccountDigests accounts;
     private final int pid;
 
-    /** @param pid of the server's process, as this host has it */
+    /**
+     * Creates the checks for one server process.
+     *
+     * @param pid the pid of the server's process, as this host sees it
+     */
     Checks(RedisSettings settings, Links links, AccountDigests accounts, int pid) {
         this.pid = pid;
         this.settings = settings;
@@ -113,7 +120,7 @@ final class Checks {
         this.accounts = accounts;
     }
 
-    /** Nothing where all is well. On connections of its own. */
+    /** Runs the checks, on connections of their own. The findings are empty if all is well. */
     Found run(long deadlineNanos) throws RedisProblem {
         List<String> found = new ArrayList<>();
         List<String> obstacles = new ArrayList<>();
@@ -165,7 +172,7 @@ final class Checks {
         return new Found(found, obstacles, setup, last);
     }
 
-    /** What clients rely on and no replica gets by itself. */
+    /** The setup that clients rely on and that isn't replicated. */
     private Setup setup(
             ServerInfo info,
             Map<String, String> live,
@@ -231,7 +238,10 @@ final class Checks {
                 .collect(Collectors.joining(","));
     }
 
-    /** A server without this line opens itself at each restart, and one that comes back empty has its replicas emptied. */
+    /**
+     * Checks that the configuration file has the line that starts the server fenced. Without it the server opens at each restart, and if
+     * it comes back empty its replicas are emptied.
+     */
     private @Nullable StartFile startsFenced(String file, List<String> found) {
         String line = "'replicaof 127.0.0.1 1'";
         if (file.isEmpty()) {
@@ -265,7 +275,10 @@ final class Checks {
         return e instanceof AccessDeniedException ? "permission denied" : String.valueOf(e.getMessage());
     }
 
-    /** Who can't write there has no snapshots, and refuses clients' writes after the first that fails. */
+    /**
+     * True if the server can't write into its directory. It then has no snapshots, and refuses clients' writes after the first one
+     * fails.
+     */
     private boolean writesNowhere(String directory, List<String> found) {
         if (directory.isEmpty()) {
             return false;
@@ -325,7 +338,7 @@ final class Checks {
         }
     }
 
-    /** The end of a sentence: what changes a setting for now and for good. */
+    /** The end of a sentence that says how to change a setting, both now and permanently. */
     static String mend(String name, String value) {
         return " CONFIG SET " + name + " " + value + ", and the line '" + name + " " + value
                 + "' in the configuration file";
@@ -335,7 +348,7 @@ final class Checks {
         return Long.parseLong(live.getOrDefault(name, "0"));
     }
 
-    /** Whoever isn't logged in can do nothing here: then replicas can't either without an account. */
+    /** Reports a missing replication account on a server that requires a login: replicas can't do anything there without one. */
     private void replicationAccount(Map<String, String> live, List<String> found, long deadlineNanos)
             throws RedisProblem {
         if (settings.replicationUser() != null
@@ -356,7 +369,10 @@ final class Checks {
         }
     }
 
-    /** Accounts aren't replicated: that of replicas may lack a right here that it has at the present primary. */
+    /**
+     * Checks that the replicas' account may copy from this server. Accounts aren't replicated, so it may lack a right here that it has
+     * at the present primary.
+     */
     private void copying(Link link, Map<String, String> live, List<String> found, long deadlineNanos)
             throws RedisProblem {
         List<String[]> commands = new ArrayList<>(Account.OF_REPLICAS);
@@ -384,7 +400,7 @@ final class Checks {
         return link.all(deadlineNanos, trials);
     }
 
-    /** Which of these an account may not use. */
+    /** The given commands that an account may not use. */
     private static List<String[]> denied(Link link, String user, List<String[]> commands, long deadlineNanos)
             throws RedisProblem {
         List<Object> said = tried(link, user, commands, deadlineNanos);
@@ -398,7 +414,7 @@ final class Checks {
         return denied;
     }
 
-    /** Each command of the agent's, before it is needed: without most of them a promotion or a fence would fail. */
+    /** Checks each of the agent's commands before it is needed: without most of them a promotion or a fence would fail. */
     private void rights(Link link, List<String> found, List<String> obstacles, long deadlineNanos) throws RedisProblem {
         List<Object> said = link.all(deadlineNanos, Account.HARMLESS);
         for (int i = 0; i < said.size(); i++) {

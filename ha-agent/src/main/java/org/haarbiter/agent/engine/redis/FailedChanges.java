@@ -1,8 +1,8 @@
 package org.haarbiter.agent.engine.redis;
 
 /**
- * Changes of its source that one run of a server has answered with an error, and thus lacks. The server counts them until {@code CONFIG
- * RESETSTAT}; a whole copy makes them good. Threads: one looks, any may ask.
+ * Counts the source's changes that failed in one run of a replica, which therefore lacks them. The server counts them until
+ * {@code CONFIG RESETSTAT}; a full copy makes them good. Threads: one probes, any may ask.
  */
 final class FailedChanges {
     private String history = "";
@@ -10,7 +10,7 @@ final class FailedChanges {
     private volatile long madeGood;
     private volatile boolean copied;
 
-    /** The server was looked at. */
+    /** Takes in a probe of the server. */
     void saw(ServerInfo info) {
         if (info.primary()) {
             // It doesn't count its own errors.
@@ -31,12 +31,12 @@ final class FailedChanges {
         seen = info.failedChanges();
     }
 
-    /** It was given a whole copy, which may have taken less time than there is between two looks. */
+    /** Notes that the server got a full copy, which may have taken less time than lies between two probes. */
     void copied() {
         copied = true;
     }
 
-    /** How many it lacks. */
+    /** The number of changes that the server lacks. */
     long left(ServerInfo info) {
         return Math.max(0, info.failedChanges() - madeGood);
     }

@@ -12,26 +12,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a restart can have cost the server. An append-only file holds all that was acknowledged only if it was written to the end, which
- * the restarted server can't tell: its agent notes it while the server runs, in a file, since a power cut restarts both.
+ * Estimates the writes that a restart can have cost the server. An append-only file holds all acknowledged writes only if it was
+ * written to the end, which the restarted server can't tell. So the agent notes that while the server runs, in a file, since a power
+ * cut restarts both.
  */
 final class Keeping {
     private static final Logger LOG = LoggerFactory.getLogger(Keeping.class);
 
-    /** With {@code everysec} a flush that takes long holds the next write back for up to two seconds. */
+    /** The most time lost with {@code everysec}: a slow flush holds the next write back for up to two seconds. */
     private static final long EVERY_SECOND_MILLIS = 2_000;
 
-    /** An agent closes a restarted server sooner than this: one that is open for longer has been accepted as it is. */
+    /** A restarted server that is open for longer than this counts as accepted as it is: an agent would have closed it sooner. */
     private static final long ACCEPTED_NANOS = 5_000_000_000L;
 
     private static final String NOTHING = "nothing";
 
     /**
-     * Of one run of the server.
+     * The note about one run of the server.
      *
-     * @param lostMillis what its start has cost, as {@link org.haarbiter.words.Fitness#lostMillis}
-     * @param keeps {@code appendfsync}, while its append-only file holds everything; else {@link #NOTHING}
-     * @param caughtUp it has followed or taken writes since its start: what that had cost is made good, or accepted
+     * @param lostMillis the cost of this run's start, as {@link org.haarbiter.words.Fitness#lostMillis}
+     * @param keeps {@code appendfsync}, while the append-only file holds everything; else {@link #NOTHING}
+     * @param caughtUp true if the server has followed a source or taken writes since its start: the loss is made good, or accepted
      */
     private record Note(String instance, long lostMillis, String keeps, boolean caughtUp) {}
 
@@ -74,10 +75,10 @@ final class Keeping {
     }
 
     /**
-     * The server was looked at.
+     * Takes in a probe of the server.
      *
-     * @param nanos when: {@link System#nanoTime}
-     * @return {@link org.haarbiter.words.Fitness#lostMillis} of this run of it
+     * @param nanos the probe's time, by {@link System#nanoTime}
+     * @return {@link org.haarbiter.words.Fitness#lostMillis} of this run of the server
      */
     synchronized long saw(String instance, ServerInfo info, @Nullable LiveSettings live, long nanos) {
         Note before = note;
@@ -110,14 +111,14 @@ final class Keeping {
         return lost;
     }
 
-    /** Since this was last asked, the file has come to promise too much: a power cut may be next. */
+    /** True if the saved note has come to promise too much since the last call. It must be saved soon: a power cut may be next. */
     synchronized boolean mustBeSaved() {
         boolean was = urgent;
         urgent = false;
         return was;
     }
 
-    /** Of a server that was restarted again before it had caught up, both restarts count. */
+    /** The time that a restart has cost. If the server was restarted again before it had caught up, both restarts count. */
     private static long lost(Note before, ServerInfo restarted) {
         long already = before.caughtUp() ? 0 : before.lostMillis();
         long now = lost(before.keeps(), restarted);
@@ -137,7 +138,7 @@ final class Keeping {
         };
     }
 
-    /** Writes down what has changed; on a thread that may wait for the disk. */
+    /** Saves the note if it has changed. Call it on a thread that may wait for the disk. */
     void save() {
         Note now = note;
         if (now == null || now.equals(saved)) {

@@ -5,19 +5,19 @@ import java.util.List;
 import java.util.TreeSet;
 
 /**
- * The commands that end the connections of all clients but the agent's own. The server goes through all its clients for each of them: with
- * one a client 9,000 of them took it 920 ms, with one an account 190 ms.
+ * The commands that end the connections of all clients but the agent's own. The server goes through all its clients for each
+ * command. For 9,000 clients, one command per client took 920 ms, and one per account 190 ms.
  */
 final class Kills {
     private Kills() {}
 
     /**
-     * Which they are.
+     * The kill commands for these clients.
      *
-     * @param clients what {@code CLIENT LIST TYPE normal} said
-     * @param agent the agent's account: of its connections only those of others are ended
+     * @param clients the answer to {@code CLIENT LIST TYPE normal}
+     * @param agent the agent's account: of its connections, only those that aren't the agent's own are ended
      * @param own the agent's connections
-     * @param present the connection that will say it
+     * @param present the connection that will send the commands
      */
     static List<String[]> of(String clients, String agent, List<Long> own, long present) {
         List<String[]> kills = new ArrayList<>();

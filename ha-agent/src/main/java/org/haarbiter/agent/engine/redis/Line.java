@@ -6,8 +6,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection that is kept open for one purpose, since a full server refuses new ones; opened anew when it was lost or the server
- * was restarted. Threads: any; one at a time gets it, within its own deadline.
+ * A connection that is kept open for one purpose, since a full server refuses new ones. It is opened anew when it was lost or the
+ * server was restarted. Any thread may use it, one at a time, each within its own deadline.
  */
 final class Line implements AutoCloseable {
     private static final List<String[]> WHO = List.<String[]>of(new String[] {"INFO", "server"});
@@ -17,7 +17,7 @@ final class Line implements AutoCloseable {
     private @Nullable Link link;
     private volatile String instance = "";
 
-    /** What is done with the connection. */
+    /** A task that uses the connection. */
     @FunctionalInterface
     interface Work<T> {
         T with(Link link) throws RedisProblem;
@@ -37,7 +37,10 @@ final class Line implements AutoCloseable {
         return with(server, deadlineNanos, open -> open.all(deadlineNanos, List.of(commands)));
     }
 
-    /** Where the connection was lost while the process is there, which may be somebody's CLIENT KILL, the work is done again. */
+    /**
+     * Runs the work on the connection. Repeats the work if the connection was lost while the process lives, as by somebody's CLIENT
+     * KILL.
+     */
     <T> T with(Attached server, long deadlineNanos, Work<T> work) throws RedisProblem {
         try {
             if (!lock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
@@ -76,14 +79,14 @@ final class Line implements AutoCloseable {
         }
     }
 
-    /** Opens it where it never was, for this process of the server; asks nothing of one that is open. */
+    /** Opens the connection if it was never opened for this server process. Sends nothing on an open connection. */
     void prepare(Attached server, long deadlineNanos) throws RedisProblem {
         if (!instance.equals(server.instance())) {
             with(server, deadlineNanos, Link::id);
         }
     }
 
-    /** Opens it where it isn't, and sees that it answers. Skipped while it is in use. */
+    /** Opens the connection if it isn't open, and checks that it answers. Does nothing while the connection is in use. */
     void keep(Attached server, long deadlineNanos) throws RedisProblem {
         if (lock.tryLock()) {
             try {

@@ -13,10 +13,10 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /** One connection to the server. Commands are sent together and answered in their order. One thread at a time. */
 final class Link implements AutoCloseable {
-    /** Ends Redis' own way to switch, which somebody has begun. */
+    /** The command that aborts a switch that somebody has begun by Redis' own means. */
     static final String[] END_FAILOVER = {"FAILOVER", "ABORT"};
 
-    /** A line for each client that isn't a replica and listens to no channel. */
+    /** The command that lists, one on each line, the clients that aren't replicas and listen to no channel. */
     static final String[] CLIENTS = {"CLIENT", "LIST", "TYPE", "normal"};
 
     private final Links links;
@@ -28,7 +28,7 @@ final class Link implements AutoCloseable {
     private boolean ready;
     private long id = -1;
 
-    /** Jedis opens a lost connection anew by itself, as nobody: this one is opened once. */
+    /** A Jedis connection that is opened only once. Jedis would reopen a lost connection by itself, without logging in. */
     private static final class Wire extends Connection {
         Wire(AnswerSocket socket) {
             super(once(socket));
@@ -70,7 +70,7 @@ final class Link implements AutoCloseable {
         }
     }
 
-    /** Its number on the server. */
+    /** The connection's number on the server. */
     long id() {
         return id;
     }
@@ -80,9 +80,9 @@ final class Link implements AutoCloseable {
     }
 
     /**
-     * Logs in; goes on where an earlier one was given up.
+     * Logs in, or resumes a login that was given up earlier.
      *
-     * @throws RedisProblem REFUSED where the account isn't taken: the connection would go on as the default user, so it is of no use
+     * @throws RedisProblem REFUSED if the server rejects the account: the connection would go on as the default user, so it is of no use
      */
     void login(long deadlineNanos) throws RedisProblem {
         if (!outstanding()) {
@@ -158,8 +158,8 @@ final class Link implements AutoCloseable {
     }
 
     /**
-     * Waits for what is outstanding, then sends commands and waits for their answers, errors among them. Where somebody's {@code FAILOVER} keeps the
-     * server from obeying, that is ended: it goes on for ever where its target can't be reached.
+     * Waits for outstanding answers, then sends commands and waits for their answers, errors among them. Aborts somebody's
+     * {@code FAILOVER} that keeps the server from obeying: it goes on for ever if its target can't be reached.
      */
     List<Object> all(long deadlineNanos, List<String[]> commands) throws RedisProblem {
         if (outstanding()) {
@@ -195,7 +195,7 @@ final class Link implements AutoCloseable {
         }
     }
 
-    /** A text answer; an error's message. */
+    /** The text of an answer, or the message of an error. */
     static String text(Object answer) {
         if (answer instanceof byte[] bytes) {
             return new String(bytes, StandardCharsets.UTF_8);

@@ -20,7 +20,11 @@ final class Links {
     private final @Nullable Tls tls;
     private final Set<Long> own = ConcurrentHashMap.newKeySet();
 
-    /** @throws org.haarbiter.settings.SettingsException where the TLS files can't be used */
+    /**
+     * Loads the TLS files, if the settings name any.
+     *
+     * @throws org.haarbiter.settings.SettingsException if the TLS files can't be used
+     */
     Links(RedisSettings settings) {
         this.settings = settings;
         TlsSettings given = settings.tls();
@@ -42,9 +46,9 @@ final class Links {
     }
 
     /**
-     * Connects to another server, as nobody.
+     * Connects to another server, without logging in.
      *
-     * @param secured with TLS, which the settings must know
+     * @param secured true for TLS, which the settings must provide
      */
     Link elsewhere(Endpoint server, boolean secured, long deadlineNanos) throws IOException {
         TlsSettings given = settings.tls();
@@ -80,7 +84,7 @@ final class Links {
         }
     }
 
-    /** What the server calls a command. */
+    /** The server's name for a command. */
     String nameOf(String command) {
         return settings.renamedCommands().getOrDefault(command, command);
     }

@@ -5,15 +5,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What {@code CONFIG GET} says of the settings that the engine changes or whose effect it tells of.
+ * The current values, from {@code CONFIG GET}, of the settings that the engine changes or whose effect it reports.
  *
- * @param minReplicas how many replicas must be attached and quick for writes to be taken
- * @param lagLimitSeconds what counts as quick; 0 where {@code minReplicas} has no effect
+ * @param minReplicas how many replicas must be attached and within the lag limit for writes to be taken
+ * @param lagLimitSeconds the lag limit; 0 if {@code minReplicas} has no effect
  * @param pingSeconds how often an idle primary tells its replicas that it is there
- * @param stopsOnSaveError writes are refused while snapshots fail
+ * @param stopsOnSaveError true if writes are refused while snapshots fail
  * @param saves when snapshots are taken; empty for never
  * @param flushes when an append-only file goes to the disk: always, everysec or no
- * @param flushesLater it doesn't while a snapshot is saved or the file is written anew
+ * @param flushesLater true if the file isn't flushed while a snapshot is saved or the file is rewritten
  */
 record LiveSettings(
         int minReplicas,
@@ -36,12 +36,15 @@ record LiveSettings(
         "no-appendfsync-on-rewrite"
     };
 
-    /** No server has so many replicas: whoever wants so many refuses all writes, and goes on serving replicas. */
+    /**
+     * The number of required replicas that drains a primary. No server has so many, so the primary refuses all writes, and goes on
+     * serving replicas.
+     */
     static final int DRAINED = 999_999_999;
 
     /**
-     * Of a drained primary: each ping would make its history longer than that of the replica that is about to be opened, and none
-     * comes within an hour.
+     * The ping period of a drained primary, with which no ping comes within an hour. Each ping would make its history longer than that
+     * of the replica that is about to be opened.
      */
     static final int NO_PINGS = 2_000_000_000;
 
@@ -63,7 +66,7 @@ record LiveSettings(
         return Integer.parseInt(all.getOrDefault(name, "0"));
     }
 
-    /** Of an answer to {@code CONFIG GET}. */
+    /** The settings in an answer to {@code CONFIG GET}, by name. */
     static Map<String, String> map(Object answer) {
         Map<String, String> all = new HashMap<>();
         if (answer instanceof List<?> pairs) {
@@ -82,7 +85,10 @@ record LiveSettings(
         return minReplicas == DRAINED;
     }
 
-    /** How many acknowledging replicas it wants before it takes writes; 0 where that has no effect, and while it is drained. */
+    /**
+     * The number of acknowledging replicas that the server requires for writes; 0 if that has no effect, and while the server is
+     * drained.
+     */
     int acknowledgersRequired() {
         return drained() || lagLimitSeconds == 0 ? 0 : minReplicas;
     }

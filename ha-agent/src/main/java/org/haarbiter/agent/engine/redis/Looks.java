@@ -41,14 +41,14 @@ final class Looks implements Question<Attached> {
     private final TurnedAway turnedAway = new TurnedAway("maxclients");
     private final Watched<Attached> watched;
 
-    /** Of the attached process. */
+    /** The failed changes of the attached process. */
     private volatile FailedChanges failures = new FailedChanges();
 
     private volatile boolean replicaMayBePaused;
 
     private volatile @Nullable LiveSettings lastSettings;
 
-    /** What the server was last told by {@link RedisEngine#follow}: it always acknowledges, wanted or not. */
+    /** True if the last {@link RedisEngine#follow} asked for acknowledgements. The server always acknowledges, wanted or not. */
     private volatile boolean acknowledging = true;
 
     /** How often a primary pings its replicas when it isn't drained. */
@@ -70,7 +70,10 @@ final class Looks implements Question<Attached> {
         return watched;
     }
 
-    /** The newest look found a replica on which some connection's command waits: that may be its source's, for the end of a pause. */
+    /**
+     * True if the newest probe found a replica on which a command waits. That may be the source's command, waiting for the end of a
+     * pause.
+     */
     boolean replicaMayBePaused() {
         return replicaMayBePaused;
     }
@@ -213,7 +216,11 @@ final class Looks implements Question<Attached> {
         watch.watch(now.process());
     }
 
-    /** @param clocked the observing thread has seen it: only that one counts times */
+    /**
+     * The observation of a server that has answered.
+     *
+     * @param clocked true if the observing thread got the answer: only that thread measures times
+     */
     private Observation running(ServerInfo info, Object settingsAnswer, boolean clocked) {
         Attached server = Objects.requireNonNull(watched.server());
         List<String> problems = new ArrayList<>();
@@ -332,7 +339,7 @@ final class Looks implements Question<Attached> {
                 false);
     }
 
-    /** A primary in this state refuses writes. */
+    /** True if a failed snapshot would make this server refuse writes as a primary. */
     private static boolean stopsUnsaved(ServerInfo info, @Nullable LiveSettings live) {
         return info.saveFailed()
                 && live != null
@@ -340,7 +347,7 @@ final class Looks implements Question<Attached> {
                 && !live.saves().isEmpty();
     }
 
-    /** Why it turns clients or writes away; null where it doesn't. */
+    /** The reason why the server turns clients or writes away; null if it doesn't. */
     private @Nullable String refusing(ServerInfo info, @Nullable LiveSettings live) {
         String full = turnedAway.sentence(info.clients(), info.clientsLimit());
         if (full != null || !info.primary()) {
@@ -356,8 +363,8 @@ final class Looks implements Question<Attached> {
     }
 
     /**
-     * The server as {@link #LOOK} showed it to a command; its condition, which a command can't judge, is that of the newest look.
-     * Null where that was of another process, or found it not running.
+     * The observation that a command got from {@link #LOOK}. A command can't judge the server's condition, so that comes from the newest
+     * probe. Null if that probe was of another process, or found the server not running.
      */
     @Nullable
     Observation seen(Attached server, List<Object> answers) {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The commands that change what the server is. */
+/** The commands that change the server's role. */
 final class Orders {
     private static final Logger LOG = LoggerFactory.getLogger(Orders.class);
 
@@ -29,23 +29,23 @@ final class Orders {
 
     private static final long FENCE_LOGIN_NANOS = 100_000_000;
     private static final long ASK_NANOS = 50_000_000;
-    /** Cutting 9,000 clients took 190 ms of the server's own time; nobody can write meanwhile. */
+    /** The time limit for cutting clients. Cutting 9,000 clients took 190 ms of the server's own time; nobody can write meanwhile. */
     private static final long CUT_NANOS = 1_000_000_000;
-    /** For an answer of a server that takes no writes: it may be at work for the agent, or for others, and harms nobody. */
+    /** The time limit for an answer from a server that takes no writes. It may be busy for the agent or for others, and harms nobody. */
     private static final long CLOSED_NANOS = 1_000_000_000;
 
     private static final long UNDO_NANOS = 1_500_000_000;
     private static final long POLL_NANOS = 500_000;
-    /** Before a fence that was refused is asked for again. */
+    /** The pause before a refused fence is tried again. */
     private static final long REFUSED_NANOS = 5_000_000;
-    /** A handshake took 3 to 60 ms on a machine whose processors were all busy. */
+    /** The wait before a replica asks its source again. A handshake took 3 to 60 ms on a machine whose processors were all busy. */
     private static final long ASK_AGAIN_NANOS = 75_000_000;
-    /** At 75, 225 and 525 ms; Redis itself asks after a second. */
+    /** The most times that a source is asked again: at 75, 225 and 525 ms. Redis itself asks after a second. */
     private static final int MOST_ASKS = 3;
 
     /**
-     * Longer than a planned switch takes. Writes are refused by min-replicas-to-write, which Redis looks at before a pause; but only
-     * while it pauses no key expires or is evicted and nothing is published, which would make its history longer.
+     * The length of a drain's pause: longer than a planned switch takes. Writes are refused by min-replicas-to-write, which Redis checks
+     * before a pause. But only a pause stops expiry, eviction and publishing, which would make the server's history longer.
      */
     private static final String PAUSE_MILLIS = "60000";
 
@@ -83,7 +83,7 @@ final class Orders {
         this.fencing = fencing;
     }
 
-    /** What a command found of the server. */
+    /** The server's state as a command found it. */
     private record Found(Attached server, ServerInfo info, LiveSettings live, List<Object> answers) {}
 
     private Found find(String aim, long deadline) throws EngineException {
@@ -127,7 +127,10 @@ final class Orders {
         Observation give() throws EngineException;
     }
 
-    /** Agents go before the servers of their host. A server mustn't wait behind them while it may be killed for being late, or clients wait. */
+    /**
+     * Gives the order while the server is scheduled ahead of the agents, which normally go before the servers of their host. A server
+     * mustn't wait behind them while it may be killed for being late, or while clients wait.
+     */
     private static @Nullable Observation aheadOfAgents(Attached server, Order order) throws EngineException {
         Runnable asBefore = server.process().stepForward();
         try {
@@ -166,7 +169,10 @@ final class Orders {
         watch.kill(target.process(), why);
     }
 
-    /** One that takes no writes anyway has time: its answer may wait behind the clients that the agent itself is cutting. */
+    /**
+     * Stops writes, and allows more time to a server that takes none anyway. Its answer may wait behind the clients that the agent
+     * itself is cutting.
+     */
     private boolean stopWritesPatiently(Attached target) throws RedisProblem {
         try {
             return stopWrites(target, System.nanoTime() + ASK_NANOS);
@@ -178,7 +184,11 @@ final class Orders {
         }
     }
 
-    /** @return it was a primary */
+    /**
+     * Makes the server refuse writes, after ending a script that is in the way.
+     *
+     * @return true if the server was a primary
+     */
     private boolean stopWrites(Attached target, long deadline) throws RedisProblem {
         try {
             return refuse(target, deadline);
@@ -211,9 +221,9 @@ final class Orders {
     }
 
     /**
-     * Ends a script that keeps the server from everything else.
+     * Ends a script that keeps the server from doing anything else.
      *
-     * @throws RedisProblem where it can't be ended, for it has written
+     * @throws RedisProblem if the script can't be ended because it has written
      */
     private static void endScript(Line line, Attached target, RedisProblem busy, long deadline) throws RedisProblem {
         String kind = String.valueOf(busy.getMessage()).contains("FUNCTION KILL") ? "FUNCTION" : "SCRIPT";
@@ -235,7 +245,7 @@ final class Orders {
         }
     }
 
-    /** Clients of a server that isn't the primary any more shall look for the new one. Their writes are refused already. */
+    /** Cuts the clients of a server that isn't the primary any more, so that they look for the new one. Their writes are refused already. */
     private void cutClients(Line line, Attached target) {
         long start = System.nanoTime();
         long deadline = start + CUT_NANOS;
@@ -288,7 +298,7 @@ final class Orders {
         }
     }
 
-    /** Whoever waits for the position waits for this: one turn of the server's for all. */
+    /** Stops the input and reads the position in one turn of the server, since all that waits for the position waits for this. */
     private @Nullable Observation stopInput(Attached server, long deadline) throws RedisProblem {
         List<String[]> commands = new ArrayList<>();
         commands.add(new String[] {"INFO", "replication"});
@@ -515,9 +525,9 @@ final class Orders {
     }
 
     /**
-     * A new primary that was asked a moment before it was promoted answers NOMASTERLINK, and Redis asks again only within a
-     * second: for so long nobody has a copy of what it takes. Later and later, and then no more, since asking anew breaks off an
-     * answer that is only slow.
+     * True if the replica should ask its source again now. A new primary answers NOMASTERLINK just before its promotion, and Redis
+     * retries only within a second: meanwhile no replica gets its writes. The retries come later and later, and then end, since each one
+     * breaks off an answer that is only slow.
      */
     private boolean asksAgain(ServerInfo info) {
         long now = System.nanoTime();

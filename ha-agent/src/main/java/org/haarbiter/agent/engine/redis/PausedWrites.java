@@ -7,10 +7,13 @@ import java.util.Set;
  * one. Stateless.
  */
 final class PausedWrites {
-    /** Shorter pauses are a matter of the one who gave them. */
+    /** The shortest wait that is reported. Shorter pauses are the business of the client that ordered them. */
     private static final long TOLD_SECONDS = 2;
 
-    /** They never wait by themselves. Others may: those for a list's next element, and searches in threads of their own. */
+    /**
+     * The write commands that never wait by themselves. Other commands may: those that wait for a list's next element, and searches in
+     * threads of their own.
+     */
     private static final Set<String> WRITES = Set.of(
             "append",
             "copy",
@@ -62,10 +65,10 @@ final class PausedWrites {
     private PausedWrites() {}
 
     /**
-     * For how long the oldest of them has waited.
+     * The time for which the oldest paused write has waited.
      *
-     * @param clients what {@code CLIENT LIST TYPE normal} said
-     * @return s; 0 where none has waited for 2 s
+     * @param clients the answer to {@code CLIENT LIST TYPE normal}
+     * @return the time in s; 0 if no write has waited for 2 s
      */
     static long seconds(String clients) {
         long longest = 0;

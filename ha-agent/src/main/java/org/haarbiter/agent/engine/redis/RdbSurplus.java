@@ -24,8 +24,8 @@ import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps all that a former primary holds, as a snapshot: Redis keeps no log by which what only it has could be told from the rest. A
- * small text beside the file says what it is.
+ * Saves all data of a former primary as a snapshot. Redis keeps no log by which the surplus could be told from the rest. A small
+ * text beside the file says what it is.
  */
 final class RdbSurplus {
     private static final String AIM = "saving what only this server holds";
@@ -116,7 +116,7 @@ final class RdbSurplus {
         }
     }
 
-    /** Has the server write its snapshot file, anew: one that was under way may have begun earlier. */
+    /** Makes the server write a new snapshot file: a snapshot that was under way may have begun earlier. */
     private Path snapshot(Attached server, long deadline) throws EngineException {
         try {
             awaitSaved(server, deadline);

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * server is a replica of {@code 127.0.0.1 1}, keeps its data and its history, and refuses writes; its own replicas stay attached.
  */
 public final class RedisEngine implements Engine {
-    /** Without a file all is gone, with one what came after the last snapshot or the last second. */
+    /** Redis' traits: a restart loses everything without a file, and with one the writes after the last snapshot or the last second. */
     private static final Traits TRAITS = new Traits("redis", PositionKind.REPLICATION_OFFSET, false);
 
     private final RedisSettings settings;
@@ -105,7 +105,10 @@ public final class RedisEngine implements Engine {
         return replacing.get() ? "a rebuild of this server is under way" : marker.sentence();
     }
 
-    /** For commands that rely on the server's history, or would change what a rebuild is just making. */
+    /**
+     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
+     * rebuild.
+     */
     private void requireWhole(String aim) throws EngineException {
         String why = notWhole();
         if (why != null) {

@@ -2,7 +2,7 @@ package org.haarbiter.agent.engine.redis;
 
 import redis.clients.jedis.exceptions.JedisDataException;
 
-/** Why there is no answer, or which error it is. */
+/** The failure of a command: the reason why there is no answer, or the server's error. */
 final class RedisProblem extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -50,7 +50,7 @@ final class RedisProblem extends Exception {
         return code.equals(word);
     }
 
-    /** A full server says this to a new connection and closes it. */
+    /** True if the server has refused a new connection because it is full; it then closes the connection. */
     boolean tooManyClients() {
         return kind == Kind.REFUSED && String.valueOf(getMessage()).contains("max number of clients");
     }

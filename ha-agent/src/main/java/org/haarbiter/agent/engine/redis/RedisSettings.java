@@ -8,24 +8,24 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How to reach the server, and how long to be patient with it.
+ * The settings for reaching the server, and its time limits.
  *
- * @param address where its clients, its replicas and the agent reach it
- * @param socket its Unix socket, by which its process is found; null where the process is found by what the server says
- * @param dataDirectory its directory as the agent sees it; null for the one that the server names
+ * @param address where clients, replicas and the agent reach the server
+ * @param socket the server's Unix socket, by which its process is found; null to find the process by what the server says
+ * @param dataDirectory the server's directory as the agent sees it; null for the directory that the server names
  * @param user the agent's account on the server
- * @param password its password
- * @param credentialsFile where the two stand, for messages only
- * @param replicationUser the account that replicas log in with at their source; null where the servers' own configuration says it
- * @param replicationPassword its password; null as above
- * @param renamedCommands by the usual names of those that the agent uses, what the server calls them
- * @param tls for the agent's connections to the server; null for plain ones
+ * @param password that account's password
+ * @param credentialsFile the file that holds user and password, for messages only
+ * @param replicationUser the account that replicas log in with at their source; null if the servers' own configuration names it
+ * @param replicationPassword that account's password; null as above
+ * @param renamedCommands the server's names for the commands that the agent uses, by their usual names
+ * @param tls the TLS settings for the agent's connections to the server; null for plain connections
  * @param hungMillis the server counts as hung when it has answered nothing for so long, at least 100 ms
- * @param busyMillis the same for one that is at work meanwhile, as the processor time shows that it gets; at least 100 ms
+ * @param busyMillis the same limit for a server that is working meanwhile, as its processor time shows; at least 100 ms
  * @param diskMillis the disk counts as hung when a 4 KiB write has taken so long, at least 100 ms
- * @param watchMillis how often the process is looked at, 1 to 1000 ms
- * @param stateDirectory the agent's own, where it notes that a rebuild is under way
- * @param proving the agent proves to the masters who it is, so that its server should be as careful
+ * @param watchMillis how often the process is checked, 1 to 1000 ms
+ * @param stateDirectory the agent's own directory, where it notes that a rebuild is under way
+ * @param proving true if the agent authenticates itself to the masters, so that its server should be as careful
  */
 public record RedisSettings(
         Endpoint address,
@@ -82,7 +82,7 @@ public record RedisSettings(
         return Account.COMMANDS;
     }
 
-    /** Without the passwords. */
+    /** A description without the passwords. */
     @Override
     public String toString() {
         return user + " at " + address;

@@ -9,13 +9,13 @@ import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
-/** Replaces a server's data by its donor's: it follows the donor until it has everything, and nobody after that. */
+/** Replaces a server's data by its donor's. The server follows the donor until it has everything, and no source after that. */
 final class Replacement {
     private static final long POLL_NANOS = 20_000_000;
     private static final long TELL_NANOS = 500_000_000;
     private static final long ANSWER_NANOS = 2_000_000_000;
 
-    /** The server tries again each second. */
+    /** The time to wait for a copy to begin or resume. The server tries again each second. */
     private static final long PATIENCE_NANOS = 6_000_000_000L;
 
     private final RedisSettings settings;
@@ -63,8 +63,8 @@ final class Replacement {
     }
 
     /**
-     * Follows the donor with a new history, which the server begins as a primary: of a history that the donor knows, it would get only
-     * what comes after its position, and keep whatever differs. No client can write at that moment.
+     * Makes the server follow the donor with a new history, which it begins as a primary. With a history that the donor knows, it would
+     * get only the changes after its position, and keep whatever differs. No client can write at that moment.
      *
      * @return the new history
      */
@@ -100,7 +100,11 @@ final class Replacement {
         };
     }
 
-    /** @param formerId the history of which the server's data was */
+    /**
+     * Waits until the server has the donor's full copy.
+     *
+     * @param formerId the history to which the server's old data belongs
+     */
     private void awaitCopy(
             String aim, Attached server, Endpoint donor, String formerId, Progress progress, long deadline)
             throws EngineException {
@@ -146,8 +150,8 @@ final class Replacement {
     /**
      * Stops following, and says whether anything was lost.
      *
-     * @param before what the server held; null where that wasn't whole either
-     * @param history that of this data, which only a whole copy replaces
+     * @param before the server's state before the rebuild; null if its data was incomplete then, too
+     * @param history the history of that data, which only a full copy replaces
      */
     private EngineException abandoned(
             String aim, Attached server, @Nullable ServerInfo before, String history, EngineException failure) {
@@ -174,7 +178,7 @@ final class Replacement {
         }
     }
 
-    /** A server that reads a large copy may not answer for a while. */
+    /** Asks for the server's state until it answers: a server that reads a large copy may not answer for a while. */
     private ServerInfo look(String aim, Attached server) throws EngineException {
         while (true) {
             try {

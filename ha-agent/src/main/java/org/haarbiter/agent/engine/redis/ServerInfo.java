@@ -9,33 +9,35 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code INFO} says.
+ * The server's answer to {@code INFO}.
  *
- * @param processId in the server's own pid namespace; 0 where it isn't said
- * @param configFile empty where the server was started without
- * @param loading it reads its data from a file, or the copy that its source has sent
- * @param source whom it follows; null for a primary, and for one that follows {@link #NOBODY}
- * @param failingOver somebody has given {@code FAILOVER}: its clients' writes wait until the one that is to take over has everything
- * @param linkUp it receives from its source
- * @param syncing a copy of all of the source's data is on its way or being read: what the server held is worth nothing
- * @param offset bytes of the replication stream that it has processed
- * @param olderId the history before the present one; empty where there is none
- * @param olderOffset how far it has that one
- * @param lastIoSeconds since its source was heard; -1 where there is no connection
- * @param linkDownSeconds since the connection ended; -1 where it is up or never was
- * @param followers of the replicas that are attached and have all of the data, how many seconds ago each acknowledged something
- * @param keys in all databases
- * @param expiring of these, those that have a time to live
- * @param memory bytes that count for {@code maxmemory}; of a replica without what its connections take
+ * @param processId the pid in the server's own pid namespace; 0 if it isn't reported
+ * @param configFile empty if the server was started without a configuration file
+ * @param loading true if the server reads its data from a file, or the copy that its source has sent
+ * @param source the source that the server follows; null for a primary, and for a server that follows {@link #NOBODY}
+ * @param failingOver true if somebody has given {@code FAILOVER}: clients' writes wait until the replica that is to take over has
+ *     everything
+ * @param linkUp true if the server receives from its source
+ * @param syncing true if a full copy of the source's data is on its way or being read: the server's former data is worthless
+ * @param offset bytes of the replication stream that the server has processed
+ * @param olderId the history before the present one; empty if there is none
+ * @param olderOffset the server's offset in that older history
+ * @param lastIoSeconds the time since the source was heard; -1 if there is no connection
+ * @param linkDownSeconds the time since the connection ended; -1 if it is up or never was
+ * @param followers for each attached replica that has all the data, the seconds since its last acknowledgement
+ * @param keys the number of keys in all databases
+ * @param expiring the number of keys that have a time to live
+ * @param memory bytes that count for {@code maxmemory}; on a replica without the memory of its connections
  * @param memoryLimit {@code maxmemory}; 0 for none
- * @param memoryPolicy which keys go when that is reached
+ * @param memoryPolicy which keys are evicted when the limit is reached
  * @param clients connections, replicas' among them
  * @param waitingClients connections whose command waits: for an element of a list, for replicas, for the end of a pause
- * @param refusedClients connections that were refused since the start, for there were too many
- * @param failedChanges changes of its source that it answered with an error since its start, and thus lacks; always 0 before Redis 7.0
- * @param saveFailed the last snapshot couldn't be written
- * @param rewritesLog the append-only file is being written anew, or is about to be
- * @param logFailed the append-only file can't be written
+ * @param refusedClients connections that were refused since the start because there were too many
+ * @param failedChanges the source's changes that failed here since the start, so that the server lacks them; always 0 before Redis
+ *     7.0
+ * @param saveFailed true if the last snapshot couldn't be written
+ * @param rewritesLog true if the append-only file is being rewritten, or is about to be
+ * @param logFailed true if the append-only file can't be written
  */
 record ServerInfo(
         String version,
@@ -76,10 +78,10 @@ record ServerInfo(
         long copiedBytes,
         long copyBytes) {
 
-    /** Whom a server follows that shall follow nobody and take no writes: nobody listens there. */
+    /** The source for a server that is to follow nobody and take no writes: nothing listens at this address. */
     static final Endpoint NOBODY = new Endpoint("127.0.0.1", 1);
 
-    /** The sections that it takes. */
+    /** The INFO command, with the sections that this record needs. */
     static final String[] COMMAND = {
         "INFO", "server", "clients", "memory", "persistence", "stats", "replication", "cluster", "keyspace"
     };
@@ -88,7 +90,7 @@ record ServerInfo(
     private static final Pattern DATABASE = Pattern.compile("db\\d+");
     private static final Pattern REPLICA = Pattern.compile("slave\\d+");
 
-    /** Sections that were not asked for count as empty. */
+    /** Parses the answer. Sections that were not asked for count as empty. */
     static ServerInfo parse(String text) {
         Map<String, String> all = new HashMap<>();
         long keys = 0;
@@ -190,7 +192,7 @@ record ServerInfo(
         }
     }
 
-    /** Of {@code keys=1,expires=0,avg_ttl=0}. */
+    /** One field of a value such as {@code keys=1,expires=0,avg_ttl=0}. */
     private static String field(String value, String name) {
         for (String part : value.split(",", -1)) {
             if (part.startsWith(name + "=")) {
@@ -201,8 +203,8 @@ record ServerInfo(
     }
 
     /**
-     * Its history, as {@link org.haarbiter.words.ReplicationOffset} reads it. A server that has loaded its data from a file under a new
-     * history, or was never followed, counts nothing: it mustn't look as if it were empty. While it takes a copy it has nothing.
+     * The server's history, as {@link org.haarbiter.words.ReplicationOffset} reads it. A server that loaded its data from a file under a
+     * new history, or was never followed, counts nothing: it mustn't look empty. The position is empty while the server takes a copy.
      */
     String position() {
         if (syncing || (keys == 0 && offset <= 1)) {
@@ -213,8 +215,8 @@ record ServerInfo(
     }
 
     /**
-     * It has reached its limit of memory, and there is no key that it may drop: as a primary it refuses every write that takes more, as a
-     * replica it would.
+     * True if the server has reached its memory limit and may drop no key. A primary then refuses every write that needs more memory; a
+     * replica would once promoted.
      */
     boolean outOfMemory() {
         boolean maySpare = memoryPolicy.startsWith("volatile-") ? expiring > 0 : !memoryPolicy.equals("noeviction");
@@ -222,19 +224,19 @@ record ServerInfo(
     }
 
     /**
-     * A replica that holds more than it may as a primary. Where its primary has the same limit that means nothing: a full replica exceeds
-     * it by little, since its tables and buffers aren't the primary's.
+     * True for a replica that holds more than it may as a primary. That means nothing if its primary has the same limit. A full replica
+     * exceeds the limit a little, since its tables and buffers aren't the primary's.
      */
     boolean overfull() {
         return !primary && overLimit();
     }
 
-    /** While it takes or reads a copy, memory holds two. */
+    /** True if memory use exceeds the limit. False while the server takes or reads a copy, since memory then holds two data sets. */
     private boolean overLimit() {
         return memoryLimit > 0 && memory > memoryLimit && !syncing && !loading;
     }
 
-    /** It takes no client's writes, whatever its settings for replicas are. */
+    /** True if the server takes no client's writes, whatever its settings for replicas are. */
     boolean closed() {
         return !primary && readOnly;
     }

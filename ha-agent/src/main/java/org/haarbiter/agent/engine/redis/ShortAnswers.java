@@ -3,12 +3,12 @@ package org.haarbiter.agent.engine.redis;
 import java.io.IOException;
 
 /**
- * Refuses what a server of another host could answer to harm this agent. Jedis keeps memory for as many bytes or elements as an answer
- * announces, takes any byte for a digit, and goes one call deeper for each list in a list; an agent without memory ends, and its server is
- * fenced. So it follows the answers (RESP 2) as Jedis does. One thread.
+ * Refuses answers by which a server on another host could harm this agent. Jedis reserves memory for as many bytes or elements as an
+ * answer announces, takes any byte for a digit, and recurses into nested lists. An agent that runs out of memory ends, and its
+ * server is fenced. So this class follows the answers (RESP 2) as Jedis does. One thread.
  */
 final class ShortAnswers {
-    /** Of everything that is asked there, the greatest answer has some 500 bytes. */
+    /** The size limit of the answers. The largest answer that the agent asks for there has some 500 bytes. */
     private static final int MOST_BYTES = 256 << 10;
 
     private static final int MOST_LISTS = 16;
@@ -29,9 +29,9 @@ final class ShortAnswers {
     private boolean none;
 
     /**
-     * Looks at what has come, before anybody else does.
+     * Checks the received bytes before Jedis reads them.
      *
-     * @throws IOException where it is, or announces, more than any right answer has
+     * @throws IOException if they are, or announce, more than any correct answer has
      */
     void pass(byte[] some, int from, int count) throws IOException {
         bytes += count;

@@ -4,9 +4,9 @@ import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells how long ago the source was heard, by this machine's monotonic clock. The server itself counts whole seconds only; what it
- * has received grows with each ping of the source as well, so looks show it more precisely, to the interval between two of them.
- * Confined to one thread, but for {@link #heardMillis}.
+ * Tells how long ago the source was heard, by this machine's monotonic clock. The server itself counts whole seconds only. Its
+ * offset also grows with each ping of the source, so probes give the time to within the interval between two of them. Confined to
+ * one thread, but for {@link #heardMillis}.
  */
 final class SourceClock {
     private @Nullable Endpoint source;

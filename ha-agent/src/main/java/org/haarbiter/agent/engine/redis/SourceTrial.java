@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 final class SourceTrial {
     private static final Logger LOG = LoggerFactory.getLogger(SourceTrial.class);
 
-    /** It starts, is busy with a script, or is itself without a source: all pass. */
+    /** The errors that pass by themselves: the other server is starting, is busy with a script, or has no source itself. */
     private static final Set<String> PASSING = Set.of("LOADING", "BUSY", "MASTERDOWN", "NOPERM");
 
     private static final String PROTECTED =
@@ -34,7 +34,7 @@ final class SourceTrial {
         this.deadline = deadlineNanos;
     }
 
-    /** How replicas here log in; without a user as the default one. */
+    /** The login of replicas here; an empty user means the default account. */
     private record Account(String user, String password, boolean tls) {
         String name() {
             return user.isEmpty() ? "default" : user;
@@ -42,9 +42,9 @@ final class SourceTrial {
     }
 
     /**
-     * Why a replica couldn't follow it; null where it could, as far as can be told from here.
+     * The reason why a replica couldn't follow that server; null if it could, as far as can be told from here.
      *
-     * @param ownRun how the process beside this agent calls itself
+     * @param ownRun the run id of the server process beside this agent
      */
     @Nullable
     Unreached problem(String ownRun) {

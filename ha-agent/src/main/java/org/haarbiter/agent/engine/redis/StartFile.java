@@ -11,12 +11,12 @@ import org.haarbiter.words.Release;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** What a Redis server starts with, by its configuration file and those that it includes. One thread. */
+/** The settings that a Redis server starts with, from its configuration file and the files that it includes. One thread. */
 final class StartFile {
-    /** Files within files. */
+    /** The greatest depth of included files. */
     private static final int INCLUDES = 5;
 
-    /** What the account {@code default} may do unless a file says otherwise. */
+    /** The rights of the account {@code default}, unless a file says otherwise. */
     private static final String ALL = "~* &* +@all";
 
     private final Path file;
@@ -30,7 +30,7 @@ final class StartFile {
     /** Why the file of accounts can't be read; null where it could, or there is none. */
     private @Nullable IOException unread;
 
-    /** Reads all of it. */
+    /** Reads the configuration file, the files that it includes, and the file of accounts. */
     StartFile(Path file) throws IOException {
         this.file = file;
         read(file, INCLUDES);
@@ -82,17 +82,17 @@ final class StartFile {
         return follows;
     }
 
-    /** A server that follows, or is fenced, takes clients' writes after a restart. */
+    /** True if, after a restart, the server takes clients' writes even as a replica or while fenced. */
     boolean writableReplica() {
         return writableReplica;
     }
 
     /**
-     * What a restart would take from the running server.
+     * Reports what the running server would lose in a restart.
      *
-     * @param version its own
-     * @param logs its {@code appendonly}; empty where that isn't known
-     * @param lines its accounts, as {@code ACL LIST} has them
+     * @param version the server's version
+     * @param logs the server's {@code appendonly}; empty if unknown
+     * @param lines the server's accounts, as {@code ACL LIST} has them
      */
     void losses(String version, String logs, List<String> lines, List<String> found) {
         if (!logs.isEmpty() && !logs.equals(appendonly)) {
@@ -127,7 +127,10 @@ final class StartFile {
         }
     }
 
-    /** Valkey 9.1.2 reads transactions without asking who may do that. */
+    /**
+     * True if this version reads the transactions of its append-only file as the default account. Valkey 9.1.2 reads them without
+     * checking rights.
+     */
     private static boolean readsAsDefault(String version) {
         return Release.of(version).compareTo(new Release(9, 1)) < 0 || version.matches("9\\.1\\.[01]\\b.*");
     }

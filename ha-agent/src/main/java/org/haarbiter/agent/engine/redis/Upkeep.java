@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What has to be ready before an emergency: connections that are open, settings that keep the arbiter's promises, a disk that
- * answers, and a way to reset connections. Has a thread of its own.
+ * Keeps ready what an emergency needs: open connections, settings that keep the arbiter's promises, a responsive disk, and a way to
+ * reset connections. Has a thread of its own.
  */
 final class Upkeep implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Upkeep.class);
@@ -44,24 +44,24 @@ final class Upkeep implements AutoCloseable {
     private volatile boolean canaryStarted;
     private volatile boolean answering;
 
-    /** Since when the server waits for a {@code FAILOVER} to end; 0 where it doesn't. */
+    /** The time since which the server has waited for a {@code FAILOVER} to end; 0 if it doesn't wait. */
     private volatile long failoverNanos;
 
-    /** A look says that clients of a primary wait for something. */
+    /** True if the last probe found clients of a primary waiting for something. */
     private volatile boolean clientsWait;
 
     /** For how many seconds writes have waited for the end of a pause that somebody has given; 0 where none does. */
     private volatile long pausedSeconds;
 
-    /** A list of thousands of clients takes the server milliseconds: the next one isn't asked for before. */
+    /** The earliest time for the next list of clients: a list of thousands takes the server milliseconds. */
     private long nextListNanos = System.nanoTime();
 
     private volatile boolean closed;
 
     /**
-     * Nothing is done before {@link #start}.
+     * Creates the upkeep, which does nothing before {@link #start}.
      *
-     * @param lines what is kept open
+     * @param lines the connections to keep open
      */
     Upkeep(
             RedisSettings settings,
@@ -86,13 +86,13 @@ final class Upkeep implements AutoCloseable {
         thread.start();
     }
 
-    /** Another process: what was found of the one before is no longer said. */
+    /** Drops the findings about the previous server process. */
     void forget() {
         checked = Checks.Found.NOTHING;
         pausedSeconds = 0;
     }
 
-    /** A look says whether the server answers now. */
+    /** Notes whether the server answered the newest probe. */
     void answers(boolean now) {
         boolean before = answering;
         answering = now;
@@ -101,7 +101,7 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** A look says whether somebody has given {@code FAILOVER}. */
+    /** Notes whether the newest probe found a {@code FAILOVER} that somebody has given. */
     void sawFailover(boolean now) {
         if (!now) {
             failoverNanos = 0;
@@ -110,7 +110,10 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** Without a limit of its own it goes on for ever where its target can't be reached, and all writes wait. */
+    /**
+     * Aborts a FAILOVER that doesn't end. Without a limit of its own it goes on for ever if its target can't be reached, and all writes
+     * wait.
+     */
     private void endFailover(Attached server) throws RedisProblem {
         long since = failoverNanos;
         if (since != 0 && System.nanoTime() - since > KEEP_NANOS) {
@@ -122,7 +125,7 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** A look says whether clients wait for something, while the server is a primary and no switch is being prepared. */
+    /** Notes whether the newest probe found clients waiting, while the server is a primary and no switch is being prepared. */
     void sawWaiting(boolean now) {
         clientsWait = now;
     }
@@ -141,7 +144,7 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** Sentences for an operator. */
+    /** The server's problems, as sentences for an operator. */
     List<String> problems() {
         List<String> all = new ArrayList<>(checked.problems());
         if (pausedSeconds > 0) {
@@ -161,22 +164,22 @@ final class Upkeep implements AutoCloseable {
         return all;
     }
 
-    /** What would keep the server from being a primary: sentences for an operator. */
+    /** The faults that would keep the server from being a primary, as sentences for an operator. */
     List<String> obstacles() {
         return checked.obstacles();
     }
 
-    /** Any other that could take over is better. */
+    /** True if any other member that could take over is better. */
     boolean lastChoice() {
         return checked.lastChoice();
     }
 
-    /** What should be as on the primary. */
+    /** The setup that should be the same as the primary's. */
     Setup setup() {
         return checked.setup();
     }
 
-    /** Only a server that writes each change to its disk stands or falls with it. */
+    /** The disk's current fault; null if there is none. Only a server that writes each change to its disk depends on the disk. */
     synchronized DiskCanary.@Nullable Trouble diskTrouble(ServerInfo info) {
         DiskCanary watching = canary;
         if (watching == null || !info.logEnabled()) {

@@ -19,27 +19,27 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** What a person may ask for. */
+/** A command that an operator may give. */
 public sealed interface Command {
 
     /** The group; empty for the whole fleet. */
     String group();
 
-    /** Who asks. */
+    /** The operator who gives the command. */
     String by();
 
-    /** Why, in the person's words. */
+    /** The reason, in the operator's words. */
     String reason();
 
-    /** What a look at its group tells is needed to judge it, or at none where it is about the fleet. */
+    /** A command that is judged by the view of its group, or by the view of no group if it is about the fleet. */
     sealed interface OfView extends Command {
-        /** Judges it; a refusal says what is wrong and changes nothing. */
+        /** Judges the command; a refusal says what is wrong and changes nothing. */
         Outcome judge(View view);
     }
 
-    /** The same of an adopted group. */
+    /** A command that is judged by the view of an adopted group. */
     sealed interface OfGroup extends OfView {
-        /** Judges it. */
+        /** Judges the command. */
         Outcome judge(View view, Group group);
 
         @Override
@@ -49,12 +49,12 @@ public sealed interface Command {
         }
     }
 
-    /** What is in the log is enough to judge it by. */
+    /** A command that is judged by the log's state alone. */
     sealed interface OfState extends Command {
-        /** Judges it; a refusal says what is wrong and changes nothing. */
+        /** Judges the command; a refusal says what is wrong and changes nothing. */
         Outcome judge(ClusterState state, long wallMillis);
 
-        /** Empty: it is about no group of databases, and waits for no decision on one. */
+        /** The empty name: the command is about no group of databases, and waits for no decision on such a group. */
         @Override
         default String group() {
             return "";
@@ -75,7 +75,7 @@ public sealed interface Command {
     }
 
     /**
-     * Move the primary, losing nothing, while it is well.
+     * Move the primary role to another member without loss, while the primary is well.
      *
      * @param to the member that takes over; null for the best
      */
@@ -87,11 +87,11 @@ public sealed interface Command {
     }
 
     /**
-     * Replace the primary now, as if it were lost: it is fenced at once, whatever it is doing, and a replica takes over by the proofs of
-     * an automatic failover.
+     * Replace the primary now, as if it were lost. The primary is fenced at once, whatever it is doing. A replica takes over by the
+     * proofs of an automatic failover.
      *
      * @param to the member that takes over; null for the best
-     * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
+     * @param acceptDataLoss go on even if it can't be proved that no acknowledged write is lost
      */
     record Failover(String group, @Nullable String to, boolean acceptDataLoss, String by, String reason)
             implements OfGroup {
@@ -102,9 +102,9 @@ public sealed interface Command {
     }
 
     /**
-     * Do something only while the group is as somebody saw it when they planned that.
+     * Run a command only while the group is as the operator saw it when planning the command.
      *
-     * @param epoch the group's; with another one it is refused
+     * @param epoch the group's expected epoch; at any other epoch the command is refused
      */
     record OnEpoch(OfView command, long epoch) implements OfGroup {
         @Override
@@ -135,7 +135,7 @@ public sealed interface Command {
     /**
      * Replace all data of a member that is away by a copy.
      *
-     * @param from whose copy; null for the best
+     * @param from the member whose data is copied; null for the best
      */
     record Rebuild(String group, String member, @Nullable String from, String by, String reason) implements OfGroup {
         @Override
@@ -145,7 +145,7 @@ public sealed interface Command {
     }
 
     /**
-     * Change what the group promises. What isn't given stays.
+     * Change the group's policy. Settings that aren't given stay as they are.
      *
      * @param durability null to leave it
      * @param maxLagMillis null to leave it
@@ -174,10 +174,10 @@ public sealed interface Command {
     /**
      * Announce a group whose agents are still to report.
      *
-     * @param engine what its agents will say
+     * @param engine the engine that its agents will report
      * @param positionKind how its positions compare
      * @param members the addresses of all its servers, never empty
-     * @param policy the group, what is to differ from what groups of its kind are promised, who asks, and why
+     * @param policy the group's name, its differences from the usual policy of its kind, the operator, and the reason
      */
     record ExpectGroup(String engine, PositionKind positionKind, SortedSet<Endpoint> members, ChangePolicy policy)
             implements OfView {
@@ -208,7 +208,7 @@ public sealed interface Command {
     }
 
     /**
-     * Say where a class of the group's clients is to be sent; {@link TrafficClass#REMOVED}: that there is none any more.
+     * Say where a class of the group's clients is to be sent; {@link TrafficClass#REMOVED} removes the class.
      *
      * @param name the class, and its name in the DNS
      */
@@ -231,16 +231,16 @@ public sealed interface Command {
         }
     }
 
-    /** About a group of endpoints. */
+    /** A command about a group of endpoints. */
     sealed interface OfEndpoints extends OfState {
         /** The group of endpoints. */
         String name();
     }
 
     /**
-     * Say what endpoints a name leads to.
+     * Set the endpoints that a name leads to.
      *
-     * @param wanted what a person can set of it; whatever else it holds is not looked at
+     * @param wanted the group of endpoints; only the fields that an operator can set are read
      */
     record SetEndpoints(EndpointGroup wanted, String by, String reason) implements OfEndpoints {
         @Override
@@ -271,19 +271,19 @@ public sealed interface Command {
         }
     }
 
-    /** What can be ordered of an endpoint. */
+    /** The orders that can be given for an endpoint. */
     enum EndpointAct {
-        /** No clients are sent to it. */
+        /** No clients are sent to the endpoint. */
         DRAIN,
-        /** That ends. */
+        /** Ends the drain. */
         UNDRAIN,
-        /** It stays in or out, as it is now. */
+        /** The endpoint stays in or out, as it is now. */
         HOLD,
-        /** It is in, and stays. */
+        /** The endpoint is in, and stays in. */
         HOLD_IN,
-        /** It is out, and stays. */
+        /** The endpoint is out, and stays out. */
         HOLD_OUT,
-        /** The end of each of these three. */
+        /** Ends any of the three holds. */
         RELEASE
     }
 
@@ -311,7 +311,7 @@ public sealed interface Command {
         }
     }
 
-    /** End that. */
+    /** Put a replica that is out of service back into service. */
     record Unfence(String group, String member, String by, String reason) implements OfGroup {
         @Override
         public Outcome judge(View view, Group group) {
@@ -322,8 +322,8 @@ public sealed interface Command {
     /**
      * Make a planned switch later.
      *
-     * @param to the member that takes over; null for the best then
-     * @param atWallMillis when
+     * @param to the member that takes over; null for the best at that time
+     * @param atWallMillis the time of the switch
      */
     record Schedule(String group, @Nullable String to, long atWallMillis, String by, String reason) implements OfGroup {
         @Override
@@ -332,7 +332,7 @@ public sealed interface Command {
         }
     }
 
-    /** Don't make it. */
+    /** Cancel the scheduled switch. */
     record Unschedule(String group, String by, String reason) implements OfGroup {
         @Override
         public Outcome judge(View view, Group group) {
@@ -392,7 +392,7 @@ public sealed interface Command {
         }
     }
 
-    /** Have done so. */
+    /** End the maintenance of a member. */
     record EndDowntime(String group, String member, String by, String reason) implements OfGroup {
         @Override
         public Outcome judge(View view, Group group) {
@@ -408,7 +408,7 @@ public sealed interface Command {
         }
     }
 
-    /** About a data centre as a whole. */
+    /** A command about a data centre as a whole. */
     sealed interface OfSite extends OfState {
         /** The data centre. */
         String site();
@@ -426,7 +426,7 @@ public sealed interface Command {
         }
     }
 
-    /** End such a pause. */
+    /** End the pause of a site. */
     record ResumeSite(String site, String by, String reason) implements OfSite {
         @Override
         public Outcome judge(ClusterState state, long wallMillis) {
@@ -435,7 +435,7 @@ public sealed interface Command {
     }
 
     /**
-     * Have the primaries of a site elsewhere, or back.
+     * Move the primaries of a site elsewhere, or back.
      *
      * @param parallel how many groups may be on the move at the same time
      */

@@ -27,15 +27,15 @@ import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** Judges what a person asks for. A refusal says what is wrong and changes nothing. */
+/** Judges operators' commands. A refusal says what is wrong and changes nothing. */
 public final class Commands {
     private Commands() {}
 
     /**
-     * Refuses what nobody has to look into.
+     * Refuses a command that is wrong without a closer look.
      *
-     * @param groups all that are known, adopted or not
-     * @return null where {@code judge} must tell
+     * @param groups all known groups, adopted or not
+     * @return the refusal; null if {@code judge} must decide
      */
     public static @Nullable Outcome early(ClusterState state, SortedSet<String> groups, Command command) {
         if (command.reason().isBlank()) {
@@ -139,7 +139,7 @@ public final class Commands {
                                 + before.words(group.positionKind()) + ")");
     }
 
-    /** A policy with what a person wants changed in it, or why it can't be promised. */
+    /** A policy with an operator's changes, or the reason why that policy can't be promised. */
     private record Changed(@Nullable Policy policy, String problem) {}
 
     private static Changed changed(View view, PositionKind kind, Policy before, Command.ChangePolicy command) {
@@ -256,7 +256,7 @@ public final class Commands {
                                 + (view.heard().isEmpty() ? "" : "; it is adopted by what its agents report"));
     }
 
-    /** Why members can't be taken for gone: their agents are heard of, or may be in a moment; null where they are. */
+    /** The reason why members can't be taken for gone: their agents are heard, or may be in a moment. Null if the members are gone. */
     static @Nullable String notGone(View view, SortedSet<String> members) {
         List<String> fresh = members.stream().filter(view::fresh).toList();
         if (!fresh.isEmpty()) {

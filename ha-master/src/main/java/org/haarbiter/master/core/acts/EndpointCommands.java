@@ -9,7 +9,7 @@ import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.TakenNames;
 import org.jspecify.annotations.Nullable;
 
-/** Judges what a person asks for about groups of endpoints. A refusal says what is wrong and changes nothing. */
+/** Judges operators' commands about groups of endpoints. A refusal says what is wrong and changes nothing. */
 final class EndpointCommands {
     private EndpointCommands() {}
 

@@ -26,13 +26,13 @@ import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
 import org.jspecify.annotations.Nullable;
 
-/** What persons may ask of members: out of service and back, rebuilt, or gone. */
+/** Judges operators' commands about members: out of service and back, rebuild, and removal. */
 final class MemberCommands {
     private MemberCommands() {}
 
     /**
-     * One that counts may have acknowledged what no other replica has yet. The primary has it: so once nobody but the others is attached to
-     * that one, whoever holds what it held then lacks nothing.
+     * Judges the removal of a member. A follower may have acknowledged writes that no other replica has yet, but the primary has them.
+     * So once only the other replicas are attached, a member that holds the primary's position of that moment lacks nothing.
      */
     static Outcome removeMember(View view, Group group, Command.RemoveMember command) {
         String name = command.member();
@@ -248,7 +248,10 @@ final class MemberCommands {
                 command.member() + " is rebuilt from " + donor);
     }
 
-    /** Of this engine, heard of, and not in the group: it was away when the group was adopted, or was removed, and has other data. */
+    /**
+     * The member for a server of this engine that is heard but isn't in the group. The server was away when the group was adopted, or
+     * was removed, and has other data.
+     */
     private static @Nullable Member stranger(View view, @Nullable Heard heard) {
         Group group = view.adopted();
         return heard == null || heard.sighting().positionKind() != group.positionKind()
@@ -256,7 +259,7 @@ final class MemberCommands {
                 : Member.of(heard.sighting(), Standing.AWAY);
     }
 
-    /** What only the member holds, and whether somebody may have seen it acknowledged. */
+    /** Describes the transactions that only this member holds, and whether a client may have seen them acknowledged. */
     private static SortedMap<String, String> surplus(View view, Group group, Heard heard) {
         TreeMap<String, String> evidence = new TreeMap<>();
         Heard primary = view.heardOf(group.primary());

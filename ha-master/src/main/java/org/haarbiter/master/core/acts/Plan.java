@@ -20,14 +20,14 @@ import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a person's switch would do now. It is judged as the real one, and nothing is done.
+ * The plan of a manual switch that would start now. The switch is judged like a real one, but nothing is done.
  *
  * @param planned whether the primary is drained first; otherwise it is replaced as if it were lost
- * @param to who would take over, as far as that can be known before replicas are cut off; null where nobody would
- * @param accepted whether it would begin
- * @param sentence what the person would be told
+ * @param to the member that would take over, as far as that can be known before replicas are cut off; null if none would
+ * @param accepted whether the switch would begin
+ * @param sentence the answer that the operator would get
  * @param candidates all other members, the best first
- * @param after the group once all is done and its old primary follows, if that one is well; null where nothing would begin
+ * @param after the group once the switch is done and its old primary, if well, follows; null if the switch wouldn't begin
  */
 public record Plan(
         boolean planned,
@@ -45,20 +45,20 @@ public record Plan(
     }
 
     /**
-     * Somebody who could take over.
+     * A member that could take over.
      *
-     * @param refusal why this one can't; empty where it can
-     * @param electable whether it may be chosen by itself; others must be named
-     * @param lacks how much the primary was heard to have that this one hasn't received; -1 where nothing was heard of one of them
+     * @param refusal the reason why the member can't take over; empty if it can
+     * @param electable whether the member may be chosen automatically; other members must be named
+     * @param lacks how much the primary was heard to have that this member hasn't received; -1 if either of them wasn't heard
      */
     public record Candidate(Member member, String refusal, boolean electable, long lacks) {}
 
     /**
-     * Makes one.
+     * Makes a plan.
      *
-     * @param view of an adopted group
+     * @param view the view of an adopted group
      * @param failover whether the primary is to be replaced as if it were lost, even if it is well
-     * @param to who is to take over; null for the best
+     * @param to the member that is to take over; null for the best
      */
     public static Plan of(ClusterState state, View view, boolean failover, @Nullable String to) {
         Group group = view.adopted();
@@ -119,7 +119,7 @@ public record Plan(
                 heard == null || primary == null ? -1 : primary.received().beyond(heard.received()));
     }
 
-    /** By the very entries that the switch would write. */
+    /** The group after the switch, computed from the very entries that the switch would write. */
     private static @Nullable Group after(ClusterState state, View view, boolean planned, String to) {
         Group group = view.adopted();
         TreeSet<String> followers = new TreeSet<>();

@@ -10,11 +10,11 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Site;
 import org.jspecify.annotations.Nullable;
 
-/** Judges what a person asks for about a data centre as a whole. */
+/** Judges operators' commands about a data centre as a whole. */
 public final class SiteCommands {
     private SiteCommands() {}
 
-    /** Null where there is such a data centre. */
+    /** The refusal for an unknown data centre; null if the data centre exists. */
     private static @Nullable Outcome unknown(ClusterState state, Command.OfSite command) {
         TreeSet<String> sites = sites(state);
         return sites.contains(command.site()) || !state.site(command.site()).equals(Site.PLAIN)

@@ -26,7 +26,7 @@ import org.haarbiter.words.Position;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** What persons may ask of the primary: that another takes over, now or later. */
+/** Judges operators' commands that let another member take over from the primary, now or later. */
 final class SwitchCommands {
     private SwitchCommands() {}
 
@@ -88,7 +88,7 @@ final class SwitchCommands {
                 : null;
     }
 
-    /** A switch is under way, and has been for long enough to be superseded without a target or a loss accepted. */
+    /** True if a switch is under way, and is still too young to be superseded without a target or an accepted loss. */
     private static boolean young(View view, Group group) {
         return !(group.phase() instanceof Phase.Steady)
                 && view.phaseNanos() < Limits.nanos(view.limits().silenceMillis());
@@ -244,7 +244,7 @@ final class SwitchCommands {
                 : PlannedSwitch.prepare(view, best, command.by(), command.reason());
     }
 
-    /** Only where nothing else is the matter: a drill must not turn a weakness into an outage. */
+    /** Judges a drill, which is allowed only if nothing else is wrong. A drill must not turn a weakness into an outage. */
     static Outcome drill(View view, Group group, Command.Drill command) {
         Drills allowed = group.policy().drills();
         if (allowed == Drills.NONE || (command.kill() && allowed != Drills.KILL)) {

@@ -1,4 +1,4 @@
-/** What persons may ask for, and whether it can be done now. */
+/** The commands that operators may give, and the checks whether a command can be carried out now. */
 @NullMarked
 package org.haarbiter.master.core.acts;
 

@@ -7,12 +7,12 @@ import org.haarbiter.master.core.state.Site;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the log says beside a group that matters to it.
+ * The parts of the log's state that lie outside a group but matter to it.
  *
- * @param expected what a person announced of the group; null where nobody did, or it is adopted
- * @param taken why no group of databases may have this name; null where one may
- * @param fleetPause the pause of the whole fleet; null where none
- * @param sites data centres of which people have said something, by name
+ * @param expected an operator's announcement of the group; null if there is none, or the group is adopted
+ * @param taken the reason why no group of databases may have this name; null if a group may have it
+ * @param fleetPause the pause of the whole fleet; null if there is none
+ * @param sites the data centres for which operators have given orders, by name
  */
 public record Around(
         @Nullable Expected expected,

@@ -16,17 +16,17 @@ import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the agents of one cluster's nodes say, made into what is said of the member. The agent beside the elected node speaks for all;
- * the others are heard where there is nobody elected: then the cluster has ended, or hangs, or elects. Confined to the arbiter's
- * thread.
+ * Combines the reports of the agents of one cluster's nodes into a sighting of the member. The agent beside the elected node speaks
+ * for all. The other agents count if no node is elected: then the cluster has ended, hangs, or holds an election. Confined to the
+ * arbiter's thread.
  */
 public final class ClusterSightings {
     /**
-     * What the rules need of a node's agent. Its whole word may have a megabyte, and one agent may speak for as many nodes as it likes to
-     * name.
+     * The part of a node's report that the rules need. A whole report may have a megabyte, and one agent may speak for as many nodes as
+     * it likes to name.
      *
-     * @param elected it speaks for all, unless it is dead
-     * @param acceptedTerm the newest master term that it has accepted a goal of
+     * @param elected whether the node speaks for all, unless it is dead
+     * @param acceptedTerm the newest master term of which the agent has accepted a goal
      */
     private record Said(ServerState state, String detail, boolean elected, long acceptedTerm, long arrivedNanos) {}
 
@@ -35,17 +35,17 @@ public final class ClusterSightings {
     private String elected = "";
     private long term;
 
-    /** What was last said for the whole cluster. */
+    /** The latest sighting of the whole cluster. */
     private @Nullable Sighting spoken;
 
-    /** Nodes of the cluster as whoever spoke last knew them. */
+    /** The cluster's nodes, as the agent that last spoke for the cluster knew them. */
     private TreeSet<String> known = new TreeSet<>();
 
     /**
-     * The agent of a node has spoken.
+     * Records the report of a node's agent.
      *
-     * @param silenceNanos what was said longer ago than this tells nothing of now
-     * @return what is known of the cluster by that; null where it changes nothing
+     * @param silenceNanos the age beyond which a report says nothing about the present
+     * @return the resulting sighting of the cluster; null if the report changes nothing
      */
     @Nullable
     public Sighting heard(Sighting sighting, long arrivedNanos, long silenceNanos) {
@@ -107,14 +107,17 @@ public final class ClusterSightings {
                 : null;
     }
 
-    /** A node's agent was heard since then and says that the cluster is at work, whether or not somebody speaks for it. */
+    /** True if a node's agent was heard since then and reports the cluster at work, whether or not an agent speaks for the cluster. */
     public boolean atWork(long sinceNanos) {
         return nodes.values().stream()
                 .anyMatch(said -> said.arrivedNanos() >= sinceNanos
                         && (said.state() == ServerState.RUNNING || said.state() == ServerState.REFUSING));
     }
 
-    /** What the agents of the nodes say that were heard since then, a node each: for people, where nobody speaks for the cluster. */
+    /**
+     * The reports of the nodes' agents that were heard since then, one for each node. Operators see them if no agent speaks for the
+     * cluster.
+     */
     public List<String> heardNodes(long sinceNanos) {
         List<String> sentences = new ArrayList<>();
         nodes.forEach((name, said) -> {
@@ -136,8 +139,8 @@ public final class ClusterSightings {
     }
 
     /**
-     * Nodes that the cluster may count in for a while yet (Elasticsearch takes half a minute to miss one that hangs), while clients would
-     * wait for them in vain. None where it would be all of them: then it makes no difference, and names must hold something.
+     * The nodes that the cluster may still count for a while, though clients would wait for them in vain. Elasticsearch takes half a
+     * minute to miss a node that hangs. Empty if all nodes are affected: then it makes no difference, and names must hold an address.
      */
     private Set<String> unserving(Sighting known, long sinceNanos) {
         ClusterNode node = known.node();
@@ -156,7 +159,7 @@ public final class ClusterSightings {
         return said != null && said.arrivedNanos() >= sinceNanos ? said : null;
     }
 
-    /** Those of the one that speaks, and whatever is wrong with other nodes. */
+    /** The problems of the node that speaks for the cluster, and the problems of the other nodes. */
     private List<String> problems(Sighting speaker, long sinceNanos) {
         List<String> problems = new ArrayList<>(speaker.problems());
         ClusterNode own = speaker.node();

@@ -10,9 +10,9 @@ import org.haarbiter.master.core.state.Masters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A leader that hears much less than before suspects itself first. What it doesn't hear it asks the other masters, to whom
- * every agent keeps a connection as well: where many primaries are silent at once, a master of another site must confirm it
- * before it is acted upon, and one that hears more is to lead. Confined to the arbiter's thread.
+ * Makes a leader that hears much less than before suspect itself first. The leader asks the other masters about the silent members,
+ * since every agent keeps a connection to them as well. If many primaries are silent at once, a master of another site must confirm
+ * the silence before the leader acts. A master that hears more is to lead. Confined to the arbiter's thread.
  */
 public final class Doubt {
     private record Given(Testimony testimony, long askedNanos, long answeredNanos) {}
@@ -26,7 +26,7 @@ public final class Doubt {
     private int groups;
     private long askedNanos = Long.MIN_VALUE / 2;
 
-    /** Since when as many primaries are silent as make it doubt; {@link Long#MAX_VALUE} while they don't. */
+    /** The time since which enough primaries are silent to make the leader doubt; {@link Long#MAX_VALUE} while too few are. */
     private long sinceNanos = Long.MAX_VALUE;
 
     public Doubt(Limits limits, Masters masters) {
@@ -34,13 +34,13 @@ public final class Doubt {
         this.masters = masters;
     }
 
-    /** What was said to an earlier leader, or of an earlier silence, counts no more. */
+    /** Discards the testimony that was given to an earlier leader, or about an earlier silence. */
     public void forget() {
         given.clear();
         sinceNanos = Long.MAX_VALUE;
     }
 
-    /** What this leader hears now. */
+    /** Records which members this leader hears now. */
     public void look(
             SortedSet<MemberName> unheard, int heardMembers, int unheardPrimaries, int adopted, long nowNanos) {
         silent = unheard;
@@ -57,7 +57,10 @@ public final class Doubt {
         return silent;
     }
 
-    /** Of whom to ask every other master now; empty where there is no need. In doubt always, else now and then. */
+    /**
+     * The members to ask every other master about now; empty if there is no need. A leader in doubt always asks, otherwise only now and
+     * then.
+     */
     public SortedSet<MemberName> toAsk(long nowNanos) {
         boolean due = sinceNanos != Long.MAX_VALUE || nowNanos - askedNanos >= silenceNanos() / 2;
         if (masters.others().isEmpty() || silent.isEmpty() || !due) {
@@ -105,7 +108,7 @@ public final class Doubt {
                 : null;
     }
 
-    /** The state of mind, for people; null while there is no doubt. */
+    /** The leader's doubt as a sentence for operators; null while there is no doubt. */
     @Nullable
     public String sentence() {
         return sinceNanos == Long.MAX_VALUE
@@ -114,8 +117,8 @@ public final class Doubt {
     }
 
     /**
-     * Who should lead instead: a master that hears members which this one hasn't heard for two silences, and loses none for
-     * them. Between two that each hear what the other doesn't nothing is gained.
+     * The master that should lead instead. It hears members that this master hasn't heard for two silences, and loses no others in
+     * exchange. Nothing is gained if each of two masters hears members that the other doesn't.
      */
     @Nullable
     public String better(SortedSet<MemberName> longUnheard) {

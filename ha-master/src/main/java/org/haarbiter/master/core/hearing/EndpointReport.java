@@ -7,9 +7,9 @@ import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 
 /**
- * What one master found of the endpoints that it checks. Immutable.
+ * One master's findings on the endpoints that it checks. Immutable.
  *
- * @param groups by group of endpoints; one that it hasn't heard of is missing
+ * @param groups the findings by group of endpoints; a group that the master hasn't heard of is missing
  */
 public record EndpointReport(SortedMap<String, OfGroup> groups) {
 
@@ -19,10 +19,10 @@ public record EndpointReport(SortedMap<String, OfGroup> groups) {
     }
 
     /**
-     * Of one group.
+     * The findings for one group.
      *
-     * @param setIndex {@link EndpointGroup#setIndex} of the group as it was checked: of another it says nothing
-     * @param found by endpoint; one of which the master doesn't know, or hasn't known lately, is missing
+     * @param setIndex {@link EndpointGroup#setIndex} of the group as it was checked; the findings say nothing about another version
+     * @param found the findings by endpoint; an endpoint is missing if the master has no finding for it, or no recent one
      */
     public record OfGroup(long setIndex, SortedMap<String, Finding> found) {
         /** Copies the findings. */
@@ -32,10 +32,10 @@ public record EndpointReport(SortedMap<String, OfGroup> groups) {
     }
 
     /**
-     * Of one endpoint, after the counts of {@link EndpointCheck#rise} and {@link EndpointCheck#fall}.
+     * The finding for one endpoint, after the counts of {@link EndpointCheck#rise} and {@link EndpointCheck#fall}.
      *
-     * @param healthy whether it can be used
-     * @param detail what the last check met, for people
+     * @param healthy whether the endpoint can be used
+     * @param detail the result of the last check, for operators
      */
     public record Finding(boolean healthy, String detail) {}
 }

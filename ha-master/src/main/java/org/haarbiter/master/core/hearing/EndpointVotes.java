@@ -12,12 +12,12 @@ import org.haarbiter.master.core.state.Masters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What each master says of the endpoints, and what follows: an endpoint's health changes when most of all masters that the
- * settings name say so, each of them lately. Whoever says nothing, or speaks of a group as it was before it was last set, counts
- * for neither side, so a master that is cut off from an endpoint, or from the leader, moves nobody. Confined to the arbiter's thread.
+ * The masters' votes on the endpoints, and the resulting judgements. An endpoint's health changes when a majority of all configured
+ * masters has said so lately. A master counts for neither side if it is silent, or reports on a group as it was before it was last
+ * set. So a master that is cut off from an endpoint, or from the leader, moves no clients. Confined to the arbiter's thread.
  */
 public final class EndpointVotes {
-    /** So many endpoints are judged at once at most: an entry has its bounds, and the rest is judged after the next report. */
+    /** The maximum number of endpoints that are judged at once. An entry's size is limited, and the rest is judged after the next report. */
     private static final int MOST_AT_ONCE = 256;
 
     private record Given(EndpointReport report, long askedNanos) {}
@@ -26,18 +26,22 @@ public final class EndpointVotes {
     private final long lastingNanos;
     private final TreeMap<String, Given> given = new TreeMap<>();
 
-    /** @param lastingNanos what a master said counts for so long after it was asked */
+    /**
+     * Starts without any votes.
+     *
+     * @param lastingNanos how long a master's report counts after the master was asked
+     */
     public EndpointVotes(Masters masters, long lastingNanos) {
         this.masters = masters;
         this.lastingNanos = lastingNanos;
     }
 
-    /** What was said to an earlier leader counts no more. */
+    /** Discards the reports that were given to an earlier leader. */
     public void forget() {
         given.clear();
     }
 
-    /** A master has said what it finds; this one itself among them. */
+    /** Records a master's report, which may be this master's own. */
     public void reported(String master, EndpointReport report, long askedNanos) {
         Given before = given.get(master);
         boolean known = master.equals(masters.self()) || masters.others().contains(master);
@@ -57,7 +61,7 @@ public final class EndpointVotes {
         return names;
     }
 
-    /** What each master says of an endpoint now; null for one that says nothing. */
+    /** Each master's current finding on an endpoint; null for a master that reports nothing. */
     public SortedMap<String, EndpointReport.@Nullable Finding> of(EndpointGroup group, String endpoint, long nowNanos) {
         TreeMap<String, EndpointReport.@Nullable Finding> findings = new TreeMap<>();
         for (String master : checkers()) {
@@ -74,7 +78,7 @@ public final class EndpointVotes {
         return findings;
     }
 
-    /** What is to be decided, by group and endpoint; empty where nothing changes. */
+    /** The judgements to decide on, by group and endpoint; empty if nothing changes. */
     public SortedMap<String, SortedMap<String, EndpointGroup.Judgement>> judge(
             SortedMap<String, EndpointGroup> groups, long nowNanos) {
         TreeMap<String, SortedMap<String, EndpointGroup.Judgement>> judgements = new TreeMap<>();

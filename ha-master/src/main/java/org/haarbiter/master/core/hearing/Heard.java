@@ -8,26 +8,27 @@ import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What was last heard of a member. All times on the master's monotonic clock, in nanoseconds.
+ * The latest report of a member. All times are on the master's monotonic clock, in nanoseconds.
  *
- * @param sighting what its agent said
+ * @param sighting the report of the member's agent
  * @param received the sighting's received position
  * @param applied the sighting's applied position
- * @param purged what its server can't hand out to a replica any more
- * @param purgedNanos when that was first heard
- * @param arrivedNanos when it came in
+ * @param purged the part of the history that the server can't hand out to a replica any more
+ * @param purgedNanos when the present purged position was first heard
+ * @param arrivedNanos when the report arrived
  * @param firstNanos when this master first heard of the member
  * @param stateNanos when the present state and instance were first heard
  * @param receivedNanos when the present received position was first heard
  * @param appliedNanos when the present applied position was first heard
- * @param shortNanos since when fewer acknowledge than its server's commits wait for; {@link Long#MAX_VALUE} while enough do
- * @param attachedNanos since when its server has as many acknowledgers as now
- * @param requiredNanos when it was first heard that its server's commits wait for as many acknowledgements as now
- * @param followsNanos since when it receives from its present source; {@link Long#MAX_VALUE} while it receives from none
- * @param closedNanos since when it was heard to take no writes; {@link Long#MAX_VALUE} while it takes them
- * @param openedNanos since when it says that it is open under its present epoch; {@link Long#MAX_VALUE} while it isn't
- * @param lookedNanos its server was looked at later than this, and the sighting tells of that look, where the sighting's term
- *     is the present one; {@link Long#MIN_VALUE} while that isn't known
+ * @param shortNanos since when the server has fewer acknowledgers than its commits wait for; {@link Long#MAX_VALUE} while it has
+ *     enough
+ * @param attachedNanos since when the server has as many acknowledgers as now
+ * @param requiredNanos when it was first heard that the server's commits wait for as many acknowledgements as now
+ * @param followsNanos since when the server receives from its present source; {@link Long#MAX_VALUE} while it receives from none
+ * @param closedNanos since when the server was heard to take no writes; {@link Long#MAX_VALUE} while it takes them
+ * @param openedNanos since when the member reports being open under its present epoch; {@link Long#MAX_VALUE} while it isn't open
+ * @param lookedNanos a time before the probe that the sighting reports, valid if the sighting's term is the present one;
+ *     {@link Long#MIN_VALUE} while no such time is known
  */
 public record Heard(
         Sighting sighting,
@@ -49,17 +50,17 @@ public record Heard(
         long lookedNanos) {
 
     /**
-     * What its server, which follows nobody, has and an open primary lacks; empty where its history is a part of the primary's, as far as
-     * positions can tell.
+     * The transactions that this server, which follows nobody, has and an open primary lacks. Empty if the server's history is a part of
+     * the primary's, as far as positions can tell.
      *
-     * @throws IllegalArgumentException where their positions are of different kinds
+     * @throws IllegalArgumentException if their positions are of different kinds
      */
     public Position beyond(Heard primary) {
         Position more = received.minus(primary.received);
         return more.isEmpty() ? applied.contradicting(primary.applied) : more;
     }
 
-    /** What is heard now, after what was heard before. */
+    /** Combines a new sighting with the previous report. */
     public static Heard next(@Nullable Heard before, Sighting sighting, long arrivedNanos, long lookedNanos) {
         PositionKind kind = sighting.positionKind();
         if (before == null) {
@@ -124,22 +125,22 @@ public record Heard(
         return sighting.acknowledgers() < sighting.acknowledgersRequired();
     }
 
-    /** It lacks some of what the other's server has purged, so that it can't follow that one before it is rebuilt. */
+    /** True if this member lacks some of what the other's server has purged. It then can't follow the other before it is rebuilt. */
     public boolean lacksPurgedOf(Heard other) {
         return !other.purged.isEmpty() && !received.reaches(other.purged);
     }
 
-    /** It was fenced or drained under this epoch, and takes no writes. */
+    /** True if the member was fenced or drained under this epoch, and takes no writes. */
     public boolean fenced(long epoch) {
         return sighting.fencedEpoch() == epoch && !sighting.writable();
     }
 
-    /** Since when it says that it is open under this epoch; {@link Long#MAX_VALUE} while it doesn't. */
+    /** The time since which the member reports being open under this epoch; {@link Long#MAX_VALUE} while it doesn't. */
     public long openedNanos(long epoch) {
         return sighting.openEpoch() == epoch ? openedNanos : Long.MAX_VALUE;
     }
 
-    /** It is the open primary, and somebody else has made its commits wait for fewer acknowledgements than the log says. */
+    /** True if the member is the open primary, and somebody else has made its commits wait for fewer acknowledgements than the log says. */
     public boolean waitsForFewer(Group group) {
         return sighting.member().equals(group.primary())
                 && sighting.instance().equals(group.primaryInstance())
@@ -147,7 +148,7 @@ public record Heard(
                 && sighting.acknowledgersRequired() < group.acknowledgers();
     }
 
-    /** It receives from its source and applies what it receives. */
+    /** True if the member receives from its source and applies what it receives. */
     public boolean replicates() {
         return sighting.receiving() && sighting.applying();
     }

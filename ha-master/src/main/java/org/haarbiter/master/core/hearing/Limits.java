@@ -6,20 +6,20 @@ import org.jspecify.annotations.Nullable;
 /**
  * The times by which the rules judge. Milliseconds unless the name says otherwise.
  *
- * @param silenceMillis nothing heard for so long makes a member suspect
+ * @param silenceMillis the silence after which a member is suspect
  * @param leaseMillis how long a primary may write after the heartbeat that was answered
  * @param driftPerMille allowance for clocks that run at different speeds, in thousandths of the lease
  * @param gatherMillis how long to wait for the remaining reachable replicas once the switch has begun
- * @param drainMillis how long a planned switch may keep the primary drained before it is given up, and how long an unplanned one of a Redis
- *     group waits for a replica that runs and isn't sealed
+ * @param drainMillis how long a planned switch may keep the primary drained before it is given up. Also how long an unplanned switch
+ *     of a Redis group waits for a replica that runs and isn't sealed
  * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
- * @param policies of groups that are adopted
+ * @param policies the policies that groups get on adoption
  * @param noAcknowledgerMillis how long commits may wait for acknowledgements that nobody gives before fewer are asked for
- * @param whenArbiterLost what primaries do without masters
- * @param storms what is minded when many groups lose their primaries at once
- * @param blocking how long a group that failed over by itself waits before it does so again
- * @param readMaxLagMillis clients that read aren't sent to a replica that is further behind
- * @param hooks what switches wait for of the executables that are run beside them
+ * @param whenArbiterLost the behaviour of primaries without masters
+ * @param storms the limits that apply when many groups lose their primaries at once
+ * @param blocking the wait between two automatic failovers of a group
+ * @param readMaxLagMillis the largest lag of a replica that reading clients are sent to
+ * @param hooks how switches wait for the executables that are run beside them
  */
 public record Limits(
         int silenceMillis,
@@ -36,7 +36,7 @@ public record Limits(
         int readMaxLagMillis,
         Hooks hooks) {
 
-    /** Without hooks. */
+    /** Creates limits without hooks. */
     public Limits(
             int silenceMillis,
             int leaseMillis,
@@ -66,7 +66,7 @@ public record Limits(
                 Hooks.NONE);
     }
 
-    /** The least to which a candidate's lag can be limited, in ms. */
+    /** The lowest possible limit on a candidate's lag, in ms. */
     public static long leastLagMillis(int leaseMillis, int driftPerMille, int silenceMillis, int gatherMillis) {
         return leaseMillis * (1_000L + driftPerMille) / 1_000 + silenceMillis + gatherMillis;
     }
@@ -86,7 +86,7 @@ public record Limits(
         return nanos(leaseMillis) * (1_000 + driftPerMille) / 1_000;
     }
 
-    /** How long after its lease a primary has surely closed whose commits wait for acknowledgements, in nanoseconds. */
+    /** The time after the end of its lease by which a primary whose commits wait for acknowledgements has surely closed, in nanoseconds. */
     long closingWaitNanos() {
         return nanos(Leases.closingMillis(leaseMillis)) * (1_000 + driftPerMille) / 1_000;
     }

@@ -6,18 +6,19 @@ import org.haarbiter.wire.WireLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is kept of each agent of a group, by its name. Of one member only the agents that spoke last, as many as a cluster has nodes:
- * one that names its node anew each time must take neither all memory nor another member's place. For one thread.
+ * A value for each agent of a group, by the agent's name. For each member only the agents that spoke last are kept, as many as a
+ * cluster has nodes. An agent that renames its node each time must take neither all memory nor another member's place. For one
+ * thread.
  */
 public final class PerAgent<V> {
     private record Kept<V>(V value, long number) {}
 
     private final TreeMap<String, Kept<V>> values = new TreeMap<>();
 
-    /** By member, its agents; who was silent longest comes first. */
+    /** The agents of each member; the agent that has been silent longest comes first. */
     private final TreeMap<String, TreeMap<Long, String>> members = new TreeMap<>();
 
-    /** Words so far: each agent is known by the number of its last one. */
+    /** The number of reports so far. Each agent is known by the number of its last report. */
     private long words;
 
     @Nullable
@@ -27,9 +28,9 @@ public final class PerAgent<V> {
     }
 
     /**
-     * This agent of the member has spoken.
+     * Stores the value for an agent of the member that has just reported.
      *
-     * @return the agent that is forgotten for it; null where there is none
+     * @return the agent that is forgotten to make room; null if there is none
      */
     public @Nullable String put(String member, String agent, V value) {
         words++;
@@ -47,7 +48,7 @@ public final class PerAgent<V> {
         return silent;
     }
 
-    /** By the agents' names. */
+    /** The values, in the order of the agents' names. */
     public List<V> values() {
         return values.values().stream().map(Kept::value).toList();
     }

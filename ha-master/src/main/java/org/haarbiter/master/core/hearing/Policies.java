@@ -7,15 +7,15 @@ import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What groups are promised when they are adopted.
+ * The policies that groups get when they are adopted.
  *
- * @param usual where commits can be made to wait for acknowledgements
- * @param asynchronous where they can't, as those of Redis; never lossless
- * @param streamed where members get what was written from a message stream, as clusters of Elasticsearch do
+ * @param usual the policy for groups whose commits can be made to wait for acknowledgements
+ * @param asynchronous the policy for groups whose commits can't wait, as with Redis; never lossless
+ * @param streamed the policy for groups whose members get the writes from a message stream, as clusters of Elasticsearch do
  */
 public record Policies(Policy usual, Policy asynchronous, Policy streamed) {
 
-    /** At most what was written in ten seconds is lost; when no replica is left, writes go on after a while. */
+    /** A policy that loses at most ten seconds of writes. When no replica is left, writes go on after a while. */
     public static final Policy ASYNCHRONOUS =
             new Policy(Durability.BOUNDED, 10_000, 0, OnNoAcknowledger.DEGRADE, Policy.USUAL_PRIORITY);
 

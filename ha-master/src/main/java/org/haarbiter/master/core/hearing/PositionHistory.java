@@ -6,28 +6,35 @@ import org.haarbiter.words.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a group's primaries were heard to hold, and when, so that it can be said how far behind a replica is in time, by this
- * master's clock alone. Keeps the newest moments all and the older ones thinned out, which makes a far replica look further
- * behind than it is, never closer. Confined to one thread.
+ * The positions that a group's primaries were heard to hold, with their times. They give a replica's lag in time, by this master's
+ * clock alone. All of the newest samples are kept, and older ones are thinned out. That can make a large lag look larger than it is,
+ * never smaller. Confined to one thread.
  */
 public final class PositionHistory {
     private static final int LIMIT = 128;
 
-    /** Of all positions in it, as they were written: of a primary that has a hundred thousand ranges less is remembered. */
+    /**
+     * The maximum total length of all positions, as they were written. Less history is kept for a primary that has a hundred thousand
+     * ranges.
+     */
     private static final int MOST_CHARACTERS = 1_000_000;
 
-    /** @param lookedNanos the look that told of the position is known to have begun after this moment */
+    /**
+     * One position of the primary, with its time.
+     *
+     * @param lookedNanos the probe that reported the position is known to have begun after this moment
+     */
     private record Sample(long lookedNanos, Position position, int characters) {}
 
     private final List<Sample> samples = new ArrayList<>();
     private int characters;
 
     /**
-     * The primary held this, and nothing more, when its agent looked. When that was heard says little of it: a heartbeat may have been
-     * on its way for as long as a link was cut.
+     * Records the exact position that the primary held when its agent probed it. The time of arrival says little: a heartbeat may have
+     * been on its way for as long as a link was cut.
      *
-     * @param lookedNanos the look is known to have begun after this moment; {@link Long#MIN_VALUE} where that isn't known
-     * @param length of the position as it was written, in characters
+     * @param lookedNanos the probe is known to have begun after this moment; {@link Long#MIN_VALUE} if that isn't known
+     * @param length the length of the position as it was written, in characters
      */
     public void add(long lookedNanos, Position position, int length) {
         int last = samples.size() - 1;
@@ -54,13 +61,13 @@ public final class PositionHistory {
         characters = 0;
     }
 
-    /** What the primary was last heard to hold; null where it never was. */
+    /** The position that the primary was last heard to hold; null if none was ever heard. */
     @Nullable
     public Position newest() {
         return samples.isEmpty() ? null : samples.get(samples.size() - 1).position();
     }
 
-    /** All that the primary had at this moment is known to be in the position; {@link Long#MIN_VALUE} for no moment. */
+    /** The latest moment for which the position is known to contain all that the primary had; {@link Long#MIN_VALUE} if there is none. */
     public long heldAllNanos(Position position) {
         for (int i = samples.size() - 1; i >= 0; i--) {
             Sample sample = samples.get(i);

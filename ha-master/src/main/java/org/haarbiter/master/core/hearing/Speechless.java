@@ -7,26 +7,26 @@ import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Sighting;
 
 /**
- * The agents of a group that are heard of and haven't reached their servers since their own start. They tell nothing of a server, so
- * what was last heard of it stays as it is, and so does its silence; people are told why. Confined to the arbiter's thread.
+ * The agents of a group that are heard but haven't reached their servers since their own start. Their reports say nothing about a
+ * server, so the server's last report and its silence stay as they are. Operators are told why. Confined to the arbiter's thread.
  */
 public final class Speechless {
     private record Word(Sighting sighting, long session, long arrivedNanos) {}
 
-    /** By member. It may be a cluster with several agents: then it is the newest word of any. */
+    /** The reports, by member. For a cluster with several agents this is the newest report of any of them. */
     private final TreeMap<String, Word> words = new TreeMap<>();
 
     public void heard(Heartbeat heartbeat, long arrivedNanos) {
         words.put(heartbeat.sighting().member(), new Word(heartbeat.sighting(), heartbeat.session(), arrivedNanos));
     }
 
-    /** This agent speaks of its server now. */
+    /** Records that this agent now reports on its server. */
     public void reached(Heartbeat heartbeat) {
         words.computeIfPresent(
                 heartbeat.sighting().member(), (member, word) -> word.session() == heartbeat.session() ? null : word);
     }
 
-    /** Those that weren't heard since this moment have ended, or can't reach this master. */
+    /** Forgets the agents that weren't heard since this moment: they have ended, or can't reach this master. */
     public void forgetBefore(long nanos) {
         words.values().removeIf(word -> word.arrivedNanos() < nanos);
     }
@@ -35,7 +35,7 @@ public final class Speechless {
         return words.isEmpty();
     }
 
-    /** What was said since this moment, the newest word of each member. */
+    /** The newest report of each member, if it arrived since this moment. */
     public SortedMap<String, Sighting> since(long nanos) {
         TreeMap<String, Sighting> said = new TreeMap<>();
         words.forEach((member, word) -> {

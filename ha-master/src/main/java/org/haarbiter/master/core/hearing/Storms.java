@@ -1,20 +1,21 @@
 package org.haarbiter.master.core.hearing;
 
 /**
- * What a leader minds when many groups lose their primaries at once.
+ * The limits that a leader observes when many groups lose their primaries at once.
  *
- * @param doubtGroups so many primaries silent at once, and {@code doubtPercent}, make the leader ask other masters first
- * @param doubtPercent so large a share of all groups, in percent
- * @param doubtMillis the longest that a silence isn't acted upon for want of a master in another site that confirms it
- * @param atOnce how many groups switch at the same time by themselves
- * @param atOncePerSite the same for groups whose primaries were in one site, so that its storm leaves turns to the others
+ * @param doubtGroups the number of primaries silent at once that, with {@code doubtPercent}, makes the leader ask other masters
+ *     first
+ * @param doubtPercent the share of all groups that those primaries must reach, in percent
+ * @param doubtMillis the longest wait for a master in another site to confirm a silence, before the leader acts on it
+ * @param atOnce how many groups switch automatically at the same time
+ * @param atOncePerSite that limit for groups whose primaries were in one site, so that one site's storm leaves turns to the others
  */
 public record Storms(int doubtGroups, int doubtPercent, int doubtMillis, int atOnce, int atOncePerSite) {
 
-    /** A switch that takes longer than so many silences gives its turn up: it waits for something, and others needn't. */
+    /** A switch gives up its turn after this many silences: it is waiting for something, and other switches needn't. */
     static final int TURN_SILENCES = 10;
 
-    /** What a master that isn't told otherwise minds, at this silence. */
+    /** The default limits for this silence. */
     public static Storms usual(int silenceMillis) {
         return new Storms(3, 10, 10 * silenceMillis, 32, 16);
     }

@@ -7,30 +7,30 @@ import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
 
-/** What speaks against the promotion of a member, whatever it holds. Stateless. */
+/** Finds reasons against the promotion of a member, whatever data it holds. Stateless. */
 public final class Suitability {
-    /** An agent has tried the others' servers once its own has run for so long: it does so twice in a minute. */
+    /** An agent has tried the other members' servers once its own server has run for this long. It tries them twice a minute. */
     private static final long TRIED_NANOS = Limits.nanos(60_000);
 
     private Suitability() {}
 
     /**
-     * Neither a person, nor the settings of its agent, nor those of its server, which may have changed since it joined, forbid its
-     * promotion.
+     * True if no operator, no agent setting and no server setting forbids the member's promotion. The server's settings may have changed
+     * since it joined.
      */
     public static boolean electable(View view, Member member) {
         return unfit(view, member) == null;
     }
 
-    /** What speaks against the promotion of a member by itself, whatever it holds, with what mends it; null where nothing does. */
+    /** The reason against a member's automatic promotion, whatever data it holds, with the remedy; null if there is none. */
     public static @Nullable String unfit(View view, Member member) {
         String forbidden = forbidden(view, member);
         return forbidden != null ? forbidden : worksAlone(view, member) ? null : unfitness(view, member);
     }
 
     /**
-     * Nothing speaks against a member but that the account of replicas is refused there, as by every other that could take over. Then it is
-     * better than nobody, since its writes may go on without acknowledgement.
+     * True if the member's only flaw is that it refuses the replicas' account, as every other possible candidate does. The member is
+     * then better than no primary, since its writes may go on without acknowledgement.
      */
     private static boolean worksAlone(View view, Member member) {
         Heard last = view.heard().get(member.name());
@@ -50,7 +50,7 @@ public final class Suitability {
         return why == null ? null : "no replica could follow it: " + why.reason();
     }
 
-    /** Which setting or order forbids the promotion of a member by itself; null where none does. */
+    /** The setting or order that forbids a member's automatic promotion; null if there is none. */
     public static @Nullable String forbidden(View view, Member member) {
         String name = member.name();
         Heard last = view.heard().get(name);
@@ -71,7 +71,7 @@ public final class Suitability {
         return null;
     }
 
-    /** Why no other member could follow this one; null where one could, or hasn't tried. */
+    /** The reason why no other member could follow the named member; null if some member could, or hasn't tried. */
     private static @Nullable Unreached unreached(View view, String name) {
         Unreached reason = null;
         for (String other : view.adopted().members().keySet()) {
@@ -89,7 +89,10 @@ public final class Suitability {
         return reason;
     }
 
-    /** Whichever replica took over, it would refuse the others: the account that they log in with is at fault, and none of them. */
+    /**
+     * True if every replica would refuse the others after taking over. Then the account that they log in with is at fault, not any
+     * replica.
+     */
     private static boolean refusedEverywhere(View view) {
         return view.reachableFollowers().stream().allMatch(follower -> {
             Unreached why = unreached(view, follower.name());
@@ -97,7 +100,10 @@ public final class Suitability {
         });
     }
 
-    /** Each follower is there, and the primary refuses the account that it logs in with: none of them comes back by itself. */
+    /**
+     * True if every follower runs, and the primary refuses the account that it logs in with. None of the followers comes back by itself
+     * then.
+     */
     public static boolean refusesItsFollowers(View view) {
         Group group = view.adopted();
         return !group.followers().isEmpty()

@@ -5,11 +5,12 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * What another master says of the members that the leader doesn't hear.
+ * Another master's statement about the members that the leader doesn't hear.
  *
- * @param asked of which members it was asked, and can tell: one that began to listen a moment ago can tell only of those that it hears
- * @param heard which of those it hears
- * @param hearing how many members of adopted groups it hears in all
+ * @param asked the members that the master was asked about and can testify on. A master that began to listen a moment ago can
+ *     testify only on members that it hears
+ * @param heard the asked members that the master hears
+ * @param hearing how many members of adopted groups the master hears in all
  */
 public record Testimony(SortedSet<MemberName> asked, SortedSet<MemberName> heard, int hearing) {
 

@@ -6,8 +6,8 @@ import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which groups switch at the same time. After the loss of a site hundreds want to at once; so many promotions would stand in
- * each other's way, and the important groups would wait as long as the rest. Confined to the arbiter's thread.
+ * Decides which groups switch at the same time. After the loss of a site hundreds of groups want to switch at once. So many
+ * promotions would hinder each other, and the important groups would wait as long as the rest. Confined to the arbiter's thread.
  */
 public final class Turns {
     private record Running(String site, long sinceNanos) {}
@@ -15,12 +15,15 @@ public final class Turns {
     private final Limits limits;
     private final TreeMap<String, Running> running = new TreeMap<>();
 
-    /** The groups whose primary is being changed as planned. They take no turn from those that have lost theirs. */
+    /** The groups that are in a planned switch. They take no turn from groups that have lost their primary. */
     private final TreeSet<String> planned = new TreeSet<>();
 
     private final TreeSet<String> waiting = new TreeSet<>();
 
-    /** The groups are being asked in the order of their importance: who is refused now may have its turn before others are asked. */
+    /**
+     * True while the groups are asked in the order of their importance. A group that is refused now may have its turn before others are
+     * asked.
+     */
     private boolean inOrder;
 
     public Turns(Limits limits) {

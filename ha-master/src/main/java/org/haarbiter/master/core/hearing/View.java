@@ -23,13 +23,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Everything a rule may look at. Times are the leader's monotonic nanoseconds.
  *
- * @param name the group
- * @param group as the log has it; null while it isn't adopted
- * @param around what the log says beside the group
- * @param moves how it stands with other groups
- * @param heard what was last heard of each member, by name
- * @param said what else the agents have said
- * @param remembered when what happened, as far as this master was there
+ * @param name the group's name
+ * @param group the group as the log has it; null while it isn't adopted
+ * @param around the parts of the log's state outside the group
+ * @param moves the state of other groups' switches
+ * @param heard the latest report of each member, by name
+ * @param said the agents' other statements
+ * @param remembered the times of the group's events, as far as this master saw them
  * @param leadership since when this master leads and listens
  * @param limits the times by which rules judge
  * @param nowNanos now
@@ -48,22 +48,25 @@ public record View(
         long nowNanos,
         long wallMillis) {
 
-    /** The first writes after a switch take some ten milliseconds more where the servers have no processor to spare. */
+    /** The allowance for the first writes after a switch. They take some ten milliseconds more if the servers have no processor to spare. */
     private static final long FIRST_WRITES_NANOS = Limits.nanos(100);
 
-    /** The same where nobody has a copy of them before the replicas are told that the primary is open. */
+    /** The allowance for the first writes if no replica has a copy of them before the replicas are told that the primary is open. */
     private static final long FIRST_WRITES_ALONE_NANOS = Limits.nanos(30);
 
-    /** After a switch replicas take some ten milliseconds to attach to the new primary, and their agents to see it. */
+    /**
+     * The allowance for replicas to attach to the new primary after a switch, and for their agents to see that. It takes some ten
+     * milliseconds.
+     */
     private static final long ATTACHING_NANOS = Limits.nanos(200);
 
-    /** Nobody in that site is to become a primary while there is another. */
+    /** True if no member in this site is to become a primary while there is another candidate. */
     public boolean avoided(String site) {
         Site known = around.sites().get(site);
         return known != null && known.avoided();
     }
 
-    /** What keeps everything automatic from the group; null where nothing does. */
+    /** The pause that stops all automatic action on the group; null if there is none. */
     public @Nullable Pause pause() {
         Group present = adopted();
         if (present.pause() != null) {
@@ -73,7 +76,7 @@ public record View(
         return site != null && site.pause() != null ? site.pause() : around.fleetPause();
     }
 
-    /** How hactl is told of what {@link #pause} is about. */
+    /** The scope of {@link #pause}, as an argument for hactl. */
     public String pauseScope() {
         Group present = adopted();
         if (present.pause() != null) {
@@ -89,7 +92,7 @@ public record View(
         return Objects.requireNonNull(group, "the group isn't adopted");
     }
 
-    /** What the group is promised when it is adopted with such positions. */
+    /** The policy that the group gets when it is adopted with this kind of positions. */
     public Policy policyOnAdoption(PositionKind kind) {
         return around.expected() != null && around.expected().positionKind() == kind
                 ? around.expected().policy()
@@ -114,14 +117,14 @@ public record View(
         return heard.get(member);
     }
 
-    /** Nothing has come from the member for as long as silence allows, while this master was listening. */
+    /** True if nothing has come from the member for the whole silence limit, while this master was listening. */
     public boolean silent(String member) {
         return silentNanos(member) >= silenceNanos(member);
     }
 
     /**
-     * How long a silence must last to say something of this member: twice as long as it was late lately, where its machine is crowded, and at
-     * most twice the usual time.
+     * The length from which a silence of this member counts. On a crowded machine it is twice the member's recent delay, and at most
+     * twice the usual time.
      */
     public long silenceNanos(String member) {
         long usual = Limits.nanos(limits.silenceMillis());
@@ -138,18 +141,18 @@ public record View(
         return nowNanos - (last == null ? listeningSinceNanos : Math.max(listeningSinceNanos, last.arrivedNanos()));
     }
 
-    /** Heard lately enough to be believed. */
+    /** True if the member was heard recently enough to be believed. */
     public boolean fresh(String member) {
         Heard last = heard.get(member);
         return last != null && nowNanos - last.arrivedNanos() < Limits.nanos(limits.silenceMillis());
     }
 
-    /** What was heard tells of a look at the server that began after this moment, on the word of this leader's answers. */
+    /** True if the report comes from a probe of the server that began after this moment, as this leader's answers prove. */
     public boolean lookedAfter(long nanos, Heard last) {
         return saidToThisLeader(last) && last.lookedNanos() >= nanos;
     }
 
-    /** Fresh and in this state. */
+    /** True if the member is fresh and in this state. */
     public boolean in(ServerState state, String member) {
         Heard last = heard.get(member);
         return last != null && fresh(member) && last.sighting().state() == state;
@@ -168,8 +171,8 @@ public record View(
     }
 
     /**
-     * By when a member whose permission runs out has surely been closed. Its agent takes its time where commits wait for
-     * acknowledgements, by the newest goal that it can have accepted.
+     * The time by which a member whose lease runs out has surely been closed. Its agent takes longer if commits wait for
+     * acknowledgements, according to the newest goal that it can have accepted.
      */
     public long closedByNanos(String member) {
         long end = leaseEndNanos(member);
@@ -181,8 +184,8 @@ public record View(
     }
 
     /**
-     * The end of its permission doesn't close the member: that is done by the agent beside the node that a cluster has elected, and while
-     * this one isn't known to have done it, others of its nodes are at work, who may elect another.
+     * True if the end of its lease doesn't close the member. A cluster is closed by the agent beside its elected node. While that agent
+     * isn't known to have done so, other nodes that are at work may elect another node.
      */
     public boolean outlivesItsLease(String member) {
         Heard last = heard.get(member);
@@ -196,8 +199,8 @@ public record View(
     }
 
     /**
-     * No permission by its peers is left to the primary of the epoch before, and none will be given: one of those whom it must
-     * all ask knows the present epoch for good, and keeps no promise any more.
+     * True if the previous epoch's primary has no lease from its peers left, and will get none. That primary must ask all its peers, and
+     * one of them knows the present epoch for good and keeps no promise any more.
      */
     boolean peerLeaseOver() {
         Group present = adopted();
@@ -210,20 +213,20 @@ public record View(
                 });
     }
 
-    /** The member's agent has an address at which a primary's can ask it. */
+    /** True if the member's agent has an address at which a primary's agent can ask it. */
     public boolean listens(String member) {
         Heard last = heard.get(member);
         return last != null && last.sighting().peering().agent() != null;
     }
 
-    /** Its permission has run out, and its agent has had the time to close it. */
+    /** True if the member's lease has run out, and its agent has had the time to close it. */
     public boolean closingOver(String member) {
         return nowNanos >= closedByNanos(member);
     }
 
     /**
-     * A peer that was lately asked by the agent of a primary that writes, and gave its permission; null where none was, or one that is heard
-     * says that it wasn't: a primary asks them all.
+     * A peer that lately granted a lease to the agent of a writing primary. Null if no peer was asked, or if a peer that is heard says
+     * that it wasn't: a primary asks them all.
      */
     @Nullable
     public String askedPeer() {
@@ -244,7 +247,10 @@ public record View(
         return one;
     }
 
-    /** Why a bounded group's policy doesn't let this one be promoted by itself: what it may lack; null where it lets it. */
+    /**
+     * The reason why a bounded group's policy forbids this candidate's automatic promotion, namely what it may lack; null if the policy
+     * allows it.
+     */
     public @Nullable String beyondBound(Heard candidate) {
         Policy policy = adopted().policy();
         Position newest = said.history().newest();
@@ -269,8 +275,8 @@ public record View(
     }
 
     /**
-     * Since when the old primary of a switch takes no writes any more, where that is sure: it has ended, is fenced, or has no permission
-     * left. Only for a switch of which {@code Choice} has found that it is.
+     * The time since which the old primary of a switch surely takes no writes: it has ended, is fenced, or has no lease left. Only for a
+     * switch for which {@code Choice} has found this to be sure.
      */
     long closedNanos() {
         String primary = adopted().primary();
@@ -282,9 +288,9 @@ public record View(
     }
 
     /**
-     * Whether a member is known to have heard how far its stream goes at a time when the primary wrote no more.
+     * True if the member is known to have heard the end of its stream at a time when the primary no longer wrote.
      *
-     * @param candidate of a group whose positions are those of a stream
+     * @param candidate a member of a group whose positions are those of a stream
      */
     public boolean knowsStreamsEnd(Heard candidate) {
         long ago = candidate.sighting().sourceHeardMillis();
@@ -292,8 +298,8 @@ public record View(
     }
 
     /**
-     * Whether the primary's agent closes it when no permission is left. It may have been open before the group was adopted: then it goes on
-     * until its agent has heard of that.
+     * True if the primary's agent closes the primary when no lease is left. A primary that was open before the group's adoption goes on
+     * until its agent has heard of the adoption.
      */
     private boolean underOrders() {
         Heard last = heardOf(adopted().primary());
@@ -303,15 +309,15 @@ public record View(
     }
 
     /**
-     * Why a group that was adopted lately can't have another primary yet; null where it can. Where commits wait, a proof by acknowledgements
-     * needs no permission that runs out; without one a person would be asked to accept a loss, and not two writers.
+     * The reason why a recently adopted group can't have another primary yet; null if it can. If commits wait, a proof by
+     * acknowledgements needs no lease that runs out. Without that proof an operator would be asked to accept a loss, not two writers.
      */
     @Nullable
     public String unpermittedWriter() {
         return silent(adopted().primary()) ? neverPermitted() : null;
     }
 
-    /** The same, where it isn't known yet whether it is silent. */
+    /** The reason why a recently adopted group can't have another primary yet, for use before the primary is known to be silent. */
     @Nullable
     public String neverPermitted() {
         Group present = adopted();
@@ -322,13 +328,13 @@ public record View(
                 : null;
     }
 
-    /** No permission is left to the primary, and its agent has had the time to close it. */
+    /** True if the primary has no lease left, and its agent has had the time to close it. */
     public boolean closedBySilence() {
         String primary = adopted().primary();
         return underOrders() && closingOver(primary) && peerLeaseOver() && !outlivesItsLease(primary);
     }
 
-    /** The last part of a switch gets nowhere: since when the candidate has neither opened nor applied anything, in ns. */
+    /** How long the last part of a switch has stalled: the time in which the candidate has neither opened nor applied anything, in ns. */
     public long stalledNanos() {
         Heard candidate = heardOf(adopted().primary());
         return candidate == null ? 0 : nowNanos - Math.max(remembered.phaseSinceNanos(), candidate.appliedNanos());
@@ -358,7 +364,7 @@ public record View(
         return Math.max(0, left);
     }
 
-    /** The number that a failover by itself would have in its row. */
+    /** The number that an automatic failover would have in its row of failovers. */
     public int nextInARow() {
         Streak streak = adopted().streak();
         boolean newRow = wallMillis - streak.lastMillis() > limits.blocking().forgetMillis();
@@ -372,7 +378,7 @@ public record View(
                 .toList();
     }
 
-    /** The process that may open as the group's primary has ended. */
+    /** True if the process that may open as the group's primary has ended. */
     public boolean primaryEnded() {
         Heard primary = heard.get(adopted().primary());
         return primary != null
@@ -385,7 +391,7 @@ public record View(
                                         .equals(adopted().primaryInstance())));
     }
 
-    /** The primary's process is another than the one that may open. */
+    /** True if the primary's process differs from the process that may open. */
     public boolean primaryRestarted() {
         Heard primary = heard.get(adopted().primary());
         return primary != null
@@ -394,7 +400,10 @@ public record View(
                 && !primary.sighting().instance().equals(adopted().primaryInstance());
     }
 
-    /** What was said before tells of a server that an earlier leader may have made primary since, after a restart unheard of here. */
+    /**
+     * True if the report was made to this leader. An earlier report may describe a server that an earlier leader has made primary since,
+     * after a restart that this master missed.
+     */
     public boolean saidToThisLeader(Heard last) {
         return last.sighting().acceptedTerm() == leadership.term();
     }
@@ -403,15 +412,15 @@ public record View(
         return nowNanos - remembered.phaseSinceNanos();
     }
 
-    /** Since when the primary says that it is open under the group's epoch; {@link Long#MAX_VALUE} while it doesn't. */
+    /** The time since which the primary reports being open under the group's epoch; {@link Long#MAX_VALUE} while it doesn't. */
     public long openedNanos() {
         Heard primary = heardOf(adopted().primary());
         return primary == null ? Long.MAX_VALUE : primary.openedNanos(adopted().epoch());
     }
 
     /**
-     * Until when clients of a primary that has opened lately may still wait for their first writes; {@link Long#MIN_VALUE} where a group
-     * was only adopted, or others wait for the end of this switch.
+     * The time until which clients of a newly opened primary may still wait for their first writes. It is {@link Long#MIN_VALUE} if the
+     * group was only adopted, or other groups wait for the end of this switch.
      */
     public long firstWritesNanos() {
         boolean replicasWait = adopted().positionKind().acknowledgersLimit() == 0;
@@ -421,8 +430,8 @@ public record View(
     }
 
     /**
-     * Whether the phase is so new that replicas may still be on their way to the new primary, whose first commits wait for them. Entries
-     * that nobody's writes wait for are held back until then: each takes processor time from those that open the group again.
+     * True if the phase is so new that replicas may still be attaching to the new primary, whose first commits wait for them. Entries
+     * that no write waits for are held back meanwhile: each takes processor time from opening the group again.
      */
     public boolean attaching() {
         return phaseNanos() < ATTACHING_NANOS;
@@ -433,7 +442,7 @@ public record View(
         return nowNanos - member.stateNanos() < ATTACHING_NANOS;
     }
 
-    /** One line a member, for the switch log. */
+    /** The evidence for the switch log, one line for each member. */
     public SortedMap<String, String> evidence() {
         TreeMap<String, String> evidence = new TreeMap<>();
         heard.forEach((member, last) -> evidence.put("saw_" + member, describe(member, last)));

@@ -5,7 +5,8 @@ import org.haarbiter.words.Heartbeat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which heartbeats of a group's agents count: newer ones than came before, of one agent for each server. Confined to the arbiter's thread.
+ * Decides which heartbeats of a group's agents count: only newer heartbeats than before, and of only one agent for each server.
+ * Confined to the arbiter's thread.
  */
 public final class Voices {
     private static final int MOST_ARRIVALS = 256;
@@ -21,7 +22,7 @@ public final class Voices {
         private long term;
         private long lookedNanos = Long.MIN_VALUE;
 
-        /** When its latest heartbeats came in, so that it is known what a look is newer than. */
+        /** The arrival times of the agent's latest heartbeats. They show after which moment a probe began. */
         private final ArrayDeque<Arrival> latest = new ArrayDeque<>();
     }
 
@@ -31,21 +32,21 @@ public final class Voices {
         return voices.get(heartbeat.sighting().agentName());
     }
 
-    /** The process that sent this one also sent the newest before it. */
+    /** True if the process that sent this heartbeat also sent the newest heartbeat before it. */
     public boolean goesOn(Heartbeat heartbeat) {
         Voice voice = of(heartbeat);
         return voice != null && voice.session == heartbeat.session();
     }
 
-    /** A newer one of the same process has come already. */
+    /** True if a newer heartbeat of the same process has arrived already. */
     public boolean old(Heartbeat heartbeat) {
         Voice voice = of(heartbeat);
         return voice != null && voice.session == heartbeat.session() && voice.sequence >= heartbeat.sequence();
     }
 
     /**
-     * Two processes speak in turn for one server. Of an agent that was restarted twice a late heartbeat of the one in between may have come last:
-     * that one falls silent.
+     * True if two processes report in turn for one server. After two restarts of an agent, a late heartbeat of the middle process may
+     * have arrived last; that process then falls silent.
      */
     public boolean rivals(Heartbeat heartbeat, long arrivedNanos, long silenceNanos) {
         Voice voice = of(heartbeat);
@@ -56,7 +57,7 @@ public final class Voices {
                 && arrivedNanos - voice.arrivedNanos < silenceNanos;
     }
 
-    /** Counts a heartbeat, and returns what its look is newer than; {@link Long#MIN_VALUE} where that isn't known. */
+    /** Counts a heartbeat, and returns a time after which its probe began; {@link Long#MIN_VALUE} if no such time is known. */
     public long heard(Heartbeat heartbeat, long arrivedNanos) {
         Voice voice = of(heartbeat);
         if (voice == null) {

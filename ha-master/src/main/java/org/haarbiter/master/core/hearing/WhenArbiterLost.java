@@ -1,9 +1,9 @@
 package org.haarbiter.master.core.hearing;
 
-/** What a primary does when no master answers its agent any more. */
+/** The behaviour of a primary when no master answers its agent any more. */
 public enum WhenArbiterLost {
-    /** It goes on while the agents of all its peers permit it. */
+    /** The primary goes on while the agents of all its peers extend its lease. */
     HOLD,
-    /** It refuses writes from the end of its lease on. */
+    /** The primary refuses writes from the end of its lease on. */
     FENCE
 }

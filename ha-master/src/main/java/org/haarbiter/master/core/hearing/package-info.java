@@ -1,4 +1,4 @@
-/** What a leader has heard of its groups, and what follows from silence and time. */
+/** The reports that a leader has heard from its groups, and the conclusions from silence and time. */
 @NullMarked
 package org.haarbiter.master.core.hearing;
 

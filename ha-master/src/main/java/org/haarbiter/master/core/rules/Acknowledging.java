@@ -15,7 +15,7 @@ import org.haarbiter.master.core.state.SwitchEntries.AcknowledgersChanged;
 import org.haarbiter.master.core.state.SwitchEntries.Degraded;
 import org.haarbiter.words.Sighting;
 
-/** When commits wait for acknowledgements that nobody gives. */
+/** The rules for commits that wait for acknowledgements that no replica gives. */
 final class Acknowledging {
     static Verdict check(View view) {
         Group group = view.adopted();

@@ -28,7 +28,7 @@ import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** How groups come to be. */
+/** The rule that adopts groups. */
 public final class Adoption {
 
     /** {@link Rule#ADOPT}. */
@@ -123,7 +123,10 @@ public final class Adoption {
                 "the others follow " + head.sighting().address());
     }
 
-    /** A part of a group isn't the group: whoever isn't seen may be its primary. */
+    /**
+     * Explains that adoption waits for agents that haven't reached their servers. A part of a group isn't enough: an unseen server may
+     * be its primary.
+     */
     private static String speechless(View view) {
         List<String> names = List.copyOf(view.said().speechless().keySet());
         return names.size() == 1
@@ -131,7 +134,7 @@ public final class Adoption {
                 : "not adopted: the agents of " + String.join(", ", names) + " haven't reached their servers yet";
     }
 
-    /** What differs from what a person announced, with what to do; null where nothing does, or nothing was announced. */
+    /** The differences from an operator's announcement, with the remedy; null if there are none, or nothing was announced. */
     public static @Nullable String unlikeExpected(View view) {
         Expected expected = view.around().expected();
         if (expected == null) {

@@ -10,15 +10,15 @@ import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Commands that a sentence tells a person to give, in brackets. They are whole, with group, member and {@code --reason ...}, so that they can
- * be pasted as they are.
+ * The commands that a sentence recommends to an operator, in brackets. They are complete, with group, member and
+ * {@code --reason ...}, so that they can be pasted as they are.
  */
 final class Advice {
     private Advice() {}
 
     /**
-     * How a person goes on where no proof can be had: without a loss by bringing back the server that took writes last, or by accepting one.
-     * Empty where neither can be done.
+     * Advice for an operator when no proof can be had: bring back the server that took writes last, which loses nothing, or accept a
+     * loss. Empty if neither can be done.
      */
     static String overrides(View view) {
         Group group = view.adopted();
@@ -38,9 +38,9 @@ final class Advice {
     }
 
     /**
-     * How a person says which member of a group that isn't adopted is the primary; empty while none answers.
+     * The command with which an operator names the primary of a group that isn't adopted; empty while no member answers.
      *
-     * @param does what that does, as the end of the sentence
+     * @param does the command's effect, as the end of the sentence
      */
     static String adopts(View view, String options, String does) {
         String member = newest(view, null);
@@ -49,7 +49,7 @@ final class Advice {
                 : " (hactl promote " + view.name() + " " + member + options + " --reason ... " + does + ")";
     }
 
-    /** Who holds the most of those that answer and whose data is whole. */
+    /** The member that holds the most, among the members that answer and whose data is whole. */
     private static @Nullable String newest(View view, @Nullable String except) {
         Group group = view.group();
         List<Heard> all = new ArrayList<>();

@@ -25,17 +25,17 @@ import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** Which member becomes the primary. */
+/** Chooses the member that becomes the primary. */
 public final class Choice {
     private static final String RETURNED =
             "the candidate before it opened nothing, and it holds all that clients were promised";
 
-    /** Whom a planned switch without a named candidate goes to; null where nobody can take over. */
+    /** The follower that takes over in a planned switch without a named candidate; null if none can. */
     public static @Nullable Heard bestFollower(View view) {
         return bestFollower(view, follower -> true);
     }
 
-    /** The best of these. */
+    /** The best of the wanted followers. */
     public static @Nullable Heard bestFollower(View view, Predicate<Member> wanted) {
         List<Heard> able = new ArrayList<>();
         for (Member follower : view.reachableFollowers()) {
@@ -235,7 +235,10 @@ public final class Choice {
                         + lost(view, best));
     }
 
-    /** What the candidate must have applied before it opens. What it can't apply is lost where a person has accepted that. */
+    /**
+     * The position that the candidate must have applied before it opens. Transactions that it can't apply are lost if an operator has
+     * accepted that.
+     */
     private static Position upTo(Heard candidate, Phase.Sealing sealing) {
         Sighting s = candidate.sighting();
         return sealing.acceptDataLoss()
@@ -246,8 +249,8 @@ public final class Choice {
     }
 
     /**
-     * A member that was away and may be the primary all the same, since the candidate that is given up has written nothing that it lacks:
-     * first of all the one that took writes last. Null for nobody. The primary itself is {@link #oldPrimary}.
+     * A member that was away but may become the primary, since the abandoned candidate has written nothing that the member lacks. The
+     * member that took writes last is preferred. Null if there is none. For the primary itself see {@link #oldPrimary}.
      */
     private static @Nullable Heard returned(View view, List<Heard> sealed, Phase.Sealing sealing) {
         Group group = view.adopted();
@@ -287,9 +290,9 @@ public final class Choice {
     }
 
     /**
-     * Where it can't be proved that every acknowledged write is known, a person couldn't do better than this: every member is back and cut
-     * off, and this one holds all that any of them has, and all that was known to be promised. Null where there is none. A member that a person
-     * has ordered to be rebuilt counts for nothing: its data was given up with that order.
+     * The member that holds all that any member has, and all known promised writes, once every member is back and cut off. If it can't
+     * be proved that every acknowledged write is known, an operator couldn't choose better. Null if there is no such member. A member
+     * whose rebuild an operator has ordered doesn't count: its data was given up with that order.
      */
     private static @Nullable Heard newestOfAll(View view, Phase.Sealing sealing) {
         Group group = view.adopted();
@@ -316,7 +319,10 @@ public final class Choice {
         return newest.isEmpty() ? null : Preference.best(view, newest);
     }
 
-    /** Where histories have parted: an old primary may hold commits that nobody acknowledged, beside what its successor wrote. */
+    /**
+     * The followers that hold every write that can have been acknowledged, for histories that have parted. An old primary may hold
+     * unacknowledged commits, beside what its successor wrote.
+     */
     private static List<Heard> holdingWhatWasAcknowledged(View view, List<Heard> all) {
         Group group = view.adopted();
         return all.stream()
@@ -326,7 +332,7 @@ public final class Choice {
                 .toList();
     }
 
-    /** Followers that can't be reached may hold what a restart took from one that can, and would be overwritten by it. */
+    /** True if unreachable followers may hold data that a restart took from a reachable follower, which would then overwrite them. */
     private static boolean mayHoldMore(Group group, List<Heard> sealed) {
         return group.positionKind().copiedByFollowing()
                 && sealed.size() < group.followers().size();
@@ -341,7 +347,7 @@ public final class Choice {
                 + " are sealed" + Advice.overrides(view));
     }
 
-    /** What the old primary had and the candidate lacks, as far as anybody knows. */
+    /** Describes the writes that the old primary had and the candidate lacks, as far as they are known. */
     private static String lost(View view, Heard candidate) {
         Heard from = view.heardOf(view.adopted().primary());
         if (from == null) {
@@ -382,8 +388,8 @@ public final class Choice {
     }
 
     /**
-     * The old primary, back and fenced, where it may be the candidate: it holds all that the sealed have. A restart may have taken from it
-     * what it had acknowledged; then enough of them must be sealed, since each write was acknowledged by one of them too.
+     * The old primary, if it is back, fenced, and may be the candidate: it holds all that the sealed followers have. A restart may have
+     * cost it writes that it had acknowledged. Then enough followers must be sealed, since one of them acknowledged each write too.
      */
     private static @Nullable Heard oldPrimary(View view, List<Heard> sealed) {
         Group group = view.adopted();
@@ -398,7 +404,7 @@ public final class Choice {
                 : null;
     }
 
-    /** Those that hold all that the others hold. */
+    /** The sealed members that hold all that the others hold. */
     private static List<Heard> newest(View view, List<Heard> sealed) {
         if (!view.adopted().positionKind().copiedByFollowing()) {
             return covering(view, sealed, sealed);
@@ -420,8 +426,8 @@ public final class Choice {
     }
 
     /**
-     * A Redis server that was restarted, or was away while two histories began, doesn't know that it is part of the present
-     * one, and can't be compared with those that do.
+     * The sealed members that share the present history. A Redis server that was restarted, or was away while two histories began,
+     * doesn't know that it is part of the present history. It can't be compared with the servers that do.
      */
     static List<Heard> ofPresentHistory(View view, List<Heard> sealed) {
         Group group = view.adopted();
@@ -445,7 +451,10 @@ public final class Choice {
                 : mayBeAgain(view, heard, sealing);
     }
 
-    /** Of one that took writes before: what its agent finds against it was so then, and nobody else is there. */
+    /**
+     * True if a member that took writes before may be the primary again. The obstacles that its agent finds existed then too, and no
+     * other candidate is there.
+     */
     static boolean mayBeAgain(View view, Heard heard, Phase.Sealing sealing) {
         String name = heard.sighting().member();
         return view.in(ServerState.RUNNING, name)
@@ -455,7 +464,7 @@ public final class Choice {
                         : sealing.target().equals(name));
     }
 
-    /** It holds all that clients can have been promised of what the others hold. */
+    /** True if the position holds every write of the other members that can have been promised to clients. */
     private static boolean coversAll(View view, Position position, List<Heard> others) {
         return others.stream().allMatch(other -> position.covers(view.adopted().promised(other.received())));
     }

@@ -15,7 +15,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchAbandoned;
 import org.haarbiter.master.core.state.Trigger;
 
-/** What becomes of a planned switch whose primary takes no writes any more. Stateless. */
+/** The rules for a planned switch whose primary no longer takes writes. Stateless. */
 final class Drained {
     private Drained() {}
 

@@ -5,15 +5,15 @@ import java.util.List;
 import org.haarbiter.master.core.hearing.View;
 
 /**
- * What one rule says of a group now.
+ * One rule's current verdict on a group.
  *
  * @param rule the rule
  * @param outcome {@code acts}, {@code holds}, {@code passes} or {@code not asked}
- * @param sentence the evidence, or what stopped it
+ * @param sentence the evidence, or the reason that stopped the rule
  */
 public record Explanation(Rule rule, String outcome, String sentence) {
 
-    /** What each rule says, in order. */
+    /** Each rule's verdict, in order. */
     public static List<Explanation> all(View view) {
         List<Explanation> explanations = new ArrayList<>();
         boolean ended = false;

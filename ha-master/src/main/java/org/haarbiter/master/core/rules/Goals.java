@@ -25,11 +25,11 @@ import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** What the leader wants each member to be: a function of the log and of what was heard. */
+/** Computes the leader's goal for each member, as a function of the log and of the agents' reports. */
 public final class Goals {
     /**
-     * Commits that begin to wait for a follower that is further behind would wait until it has caught up. Where agents speak seldom nobody is
-     * known to be closer than a silence.
+     * The largest lag of a follower that counts as close. Commits that begin to wait for a follower with more lag would wait until it
+     * has caught up. If agents report seldom, no lag is known to be less than a silence.
      */
     private static final int CLOSE_MILLIS = 2_000;
 
@@ -38,10 +38,10 @@ public final class Goals {
     /**
      * The goal of a member.
      *
-     * @param group as the log has it; null while it isn't adopted
-     * @param heard what was last heard of the member
-     * @param others what was last heard of each member, by name
-     * @param history what the group's primaries were heard to hold
+     * @param group the group as the log has it; null while it isn't adopted
+     * @param heard the latest report of the member
+     * @param others the latest report of each member, by name
+     * @param history the positions that the group's primaries were heard to hold
      */
     public static Goal of(
             @Nullable Group group,
@@ -54,7 +54,7 @@ public final class Goals {
         return group == null ? wish : wish.withOthers(toBeTried(group, heard, others, limits));
     }
 
-    /** Where a replica beside this member's agent must be able to log in, should it have to: servers that run. */
+    /** The running servers at which a replica beside this member's agent must be able to log in, should it have to. */
     private static SortedMap<String, Endpoint> toBeTried(
             Group group, Heard heard, Map<String, Heard> others, Limits limits) {
         TreeMap<String, Endpoint> servers = new TreeMap<>();
@@ -161,8 +161,8 @@ public final class Goals {
     }
 
     /**
-     * A server of an asynchronous engine refuses who asks it for its writes before it is a primary, as Redis does, and is asked again
-     * only after a while; nor does its first write wait for anybody. So who is sealed stays so until it has opened.
+     * True if a sealed member must stay sealed until the new primary has opened. A server of an asynchronous engine, such as Redis,
+     * refuses replicas before it is a primary, and they retry only after a while. Nor does its first write wait for any replica.
      */
     private static boolean waitsForOpening(Group group, Heard heard, @Nullable Heard primary) {
         return group.phase() instanceof Phase.Promoting
@@ -171,7 +171,7 @@ public final class Goals {
                 && (primary == null || primary.sighting().openEpoch() != group.epoch());
     }
 
-    /** Whom a follower follows: the primary; one that goes ahead in a planned switch, the candidate. */
+    /** The member that a follower follows: the primary, or the candidate if the follower goes ahead in a planned switch. */
     private static Member source(Group group, Member member) {
         String vanguard = null;
         String candidate = group.primary();
@@ -260,7 +260,7 @@ public final class Goals {
                         view.limits());
     }
 
-    /** How many followers but this one receive from the primary and lack at most what it wrote a moment ago. */
+    /** The number of followers, except the named one, that receive from the primary and lack at most its writes of a moment ago. */
     private static int close(
             Group group, String but, Heard primary, Map<String, Heard> others, PositionHistory history, Limits limits) {
         int close = 0;
@@ -279,13 +279,16 @@ public final class Goals {
         return close;
     }
 
-    /** Whose copy may be replacing the member's data at this moment, since its agent is told to take one; null where it isn't. */
+    /**
+     * The donor whose copy may be replacing the member's data right now, since the member's agent is told to take one. Null if there is
+     * none.
+     */
     public static @Nullable Member donorNow(Group group, Member member, Map<String, Heard> others) {
         Heard primary = others.get(group.primary());
         return primary != null && primary.sighting().openEpoch() == group.epoch() ? donor(group, member, others) : null;
     }
 
-    /** Whose copy replaces the member's data: the one that was chosen, or another where that one can't be had; null for none. */
+    /** The donor whose copy replaces the member's data: the chosen donor, or another if that is unavailable; null if there is none. */
     private static @Nullable Member donor(Group group, Member member, Map<String, Heard> others) {
         String wanted = member.donor();
         if (wanted == null || member.standing() != Standing.AWAY) {
@@ -298,7 +301,7 @@ public final class Goals {
                 .orElse(donors.isEmpty() ? null : donors.get(0));
     }
 
-    /** Who may hand out a copy: replicas at work first, since a copy costs the one that gives it something, then the primary. */
+    /** The members that may hand out a copy. Working replicas come first, since a copy puts load on its donor; then the primary. */
     public static List<Member> donors(Group group, Map<String, Heard> heard) {
         List<Member> donors = new ArrayList<>();
         for (Member follower : group.followers()) {
@@ -316,7 +319,7 @@ public final class Goals {
         return donors;
     }
 
-    /** Everybody who counts already, and whoever shall count once the primary's agent has said that it has this list. */
+    /** The peers that count already, and the peers that will count once the primary's agent has confirmed this list. */
     private static PeerList peers(Group group, Map<String, Heard> others, Limits limits) {
         if (limits.whenArbiterLost() == WhenArbiterLost.FENCE) {
             return PeerList.NONE;

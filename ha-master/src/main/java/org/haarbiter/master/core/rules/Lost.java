@@ -7,7 +7,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.ServerState;
 
-/** Whether a primary that is heard of is lost. Stateless. */
+/** The rules that decide whether a primary is lost although its agent is heard. Stateless. */
 final class Lost {
     private Lost() {}
 

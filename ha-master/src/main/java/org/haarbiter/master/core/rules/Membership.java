@@ -17,7 +17,7 @@ import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
-/** Who counts as a follower. */
+/** The rules that decide which members count as followers. */
 final class Membership {
 
     static Verdict leaving(View view) {
@@ -84,8 +84,9 @@ final class Membership {
     }
 
     /**
-     * One that doesn't receive, and lacks what the primary purged before it was looked at, can't attach any more: its position is
-     * final, and so is what it acknowledged. It must be rebuilt, and nobody is rebuilt who counts.
+     * Marks a follower as away if it doesn't receive, and lacks what the primary purged before the follower was probed. Such a follower
+     * can't attach any more, so its position and its acknowledgements are final. It must be rebuilt, and a member that counts as a
+     * follower is never rebuilt.
      */
     private static @Nullable Act stranded(View view) {
         Group group = view.adopted();
@@ -117,7 +118,7 @@ final class Membership {
         return null;
     }
 
-    /** All other followers that live have what this one can have acknowledged, and it is gone for the primary. */
+    /** True if all other live followers hold what this follower can have acknowledged, and the primary no longer counts it. */
     private static boolean othersHold(View view, String name, Heard last) {
         Group group = view.adopted();
         Heard primary = view.heardOf(group.primary());
@@ -139,7 +140,7 @@ final class Membership {
                 });
     }
 
-    /** Of one that is alive and cut off the position is final, and what it acknowledged is part of that. */
+    /** Marks a follower as away if it is out of service, alive and cut off. Its position is final, and includes all that it acknowledged. */
     private static @Nullable Act retired(View view) {
         Group group = view.adopted();
         for (Member follower : group.followers()) {
@@ -247,7 +248,7 @@ final class Membership {
         return new Pass(waiting.isEmpty() ? "nobody waits to join" : waiting);
     }
 
-    /** Its agent was told to rebuild it before it said last how its data is. */
+    /** True if the member's agent was told to rebuild the member before it last reported the state of its data. */
     private static boolean knowsOfItsRebuild(View view, Member member, Heard heard, Heard primary) {
         long toldNanos = Math.max(
                 Math.max(view.remembered().ordersSinceNanos(), view.remembered().phaseSinceNanos()),
@@ -255,7 +256,7 @@ final class Membership {
         return Goals.donorNow(view.adopted(), member, view.heard()) != null && view.lookedAfter(toldNanos, heard);
     }
 
-    /** Why a member that comes and goes without end has to wait; null where it hasn't. */
+    /** The reason why a member that keeps coming and going has to wait; null if it needn't. */
     private static @Nullable String resting(View view, String name) {
         Long again = view.remembered().againNanos().get(name);
         return again == null || again - view.nowNanos() <= 0
@@ -264,7 +265,7 @@ final class Membership {
                         + (1 + (again - view.nowNanos()) / 1_000_000_000) + " s (its agent's log says why it went)";
     }
 
-    /** Whether a follower may be promoted was written down when it joined, and a person has changed it since. */
+    /** Updates whether a follower may be promoted, if an operator has changed the setting since the log recorded it on joining. */
     private static @Nullable Act changedSettings(View view) {
         Group group = view.adopted();
         for (Member follower : group.followers()) {
@@ -296,7 +297,10 @@ final class Membership {
         return null;
     }
 
-    /** What it has beyond the primary was written on it while it followed: it had that before it went away, and was a replica with it. */
+    /**
+     * True if the member's transactions beyond the primary were written on the member while it followed. It had them before it went
+     * away, and was a replica with them.
+     */
     private static boolean itsOwn(Group group, Heard heard, Heard primary) {
         String name = heard.sighting().member();
         Position more = heard.received().minus(primary.received());

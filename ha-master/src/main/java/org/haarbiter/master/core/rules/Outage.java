@@ -14,15 +14,16 @@ import org.haarbiter.words.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * When the old primary was restarted, and nobody who ran on can take over: as after a power cut. What a restart has left can't be
- * compared by positions, since Redis begins a new history then; but each agent knows what it can have cost its server.
+ * Chooses a primary when the old primary was restarted and no member that kept running can take over, as after a power cut.
+ * Restarted servers can't be compared by positions, since Redis begins a new history then. But each agent knows how much the restart
+ * can have cost its server.
  */
 final class Outage {
 
     /** Servers that were restarted together come back within so long of each other. */
     private static final long TOGETHER_NANOS = Limits.nanos(10_000);
 
-    /** Null where this isn't such a case, or nothing is known that would decide it. */
+    /** The verdict on such an outage; null if this isn't one, or nothing is known that would decide it. */
     static @Nullable Verdict check(View view, Phase.Sealing sealing, List<Heard> sealed) {
         Group group = view.adopted();
         Heard old = Stopped.cutOff(view, group.primary());
@@ -118,7 +119,7 @@ final class Outage {
                 view, view.adopted().member(follower.sighting().member()));
     }
 
-    /** It holds all that it ever acknowledged, and no more is missing than the policy allows. */
+    /** True if the candidate holds all that it ever acknowledged, and lacks no more than the policy allows. */
     private static boolean ranOn(View view, Heard candidate) {
         return candidate.sighting().historyComplete()
                 && (view.adopted().durability() != Durability.BOUNDED || view.beyondBound(candidate) == null);
@@ -138,7 +139,7 @@ final class Outage {
                         : "may lack what was written in the last " + lostMillis + " ms before";
     }
 
-    /** Those of which least is missing, by what their agents and the others' positions tell; never none. */
+    /** The members that lack the least, according to their agents and the other members' positions; never empty. */
     static List<Heard> leastLost(View view, List<Heard> able) {
         long least = able.stream().mapToLong(Outage::lost).min().orElseThrow();
         List<Heard> alike = able.stream().filter(heard -> lost(heard) == least).toList();

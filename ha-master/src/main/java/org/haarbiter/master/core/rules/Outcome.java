@@ -4,9 +4,9 @@ import org.haarbiter.master.core.state.Entry;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What becomes of a wish: an entry to propose, or the reason why not.
+ * The result of a request: an entry to propose, or the reason for a refusal.
  *
- * @param entry null where it is refused
+ * @param entry the entry; null if the request is refused
  */
 public record Outcome(@Nullable Entry entry, String sentence) {
     public static Outcome accepted(Entry entry, String sentence) {

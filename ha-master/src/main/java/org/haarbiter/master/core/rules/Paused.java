@@ -12,7 +12,7 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.ServerState;
 
-/** What a person keeps from being done, and for how long. Stateless. */
+/** The rules for operators' pauses and downtimes, and for their ends. Stateless. */
 final class Paused {
     private Paused() {}
 

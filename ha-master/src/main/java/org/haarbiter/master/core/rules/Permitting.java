@@ -9,7 +9,7 @@ import org.haarbiter.master.core.rules.Verdict.Pass;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.SwitchEntries.PeersChanged;
 
-/** Whose permission a primary needs that hears no master. Stateless. */
+/** The rule that decides which peers must extend the lease of a primary that hears no master. Stateless. */
 final class Permitting {
     private Permitting() {}
 

@@ -19,7 +19,7 @@ import org.haarbiter.words.Release;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** When the primary may hand over to a replica without a loss, and how that begins. */
+/** Decides when the primary may hand over to a replica without a loss, and begins that switch. */
 public final class PlannedSwitch {
     /**
      * Judges a planned switch that somebody wants.
@@ -64,7 +64,7 @@ public final class PlannedSwitch {
         return prepare(view, target, by, reason);
     }
 
-    /** A planned switch. A replica that the primary can spare goes over to the candidate first. */
+    /** Prepares a planned switch. A replica that the primary can spare goes over to the candidate first. */
     public static Outcome prepare(View view, Heard candidate, String by, String reason) {
         Group group = view.adopted();
         String name = candidate.sighting().member();
@@ -88,7 +88,7 @@ public final class PlannedSwitch {
                 "planned switch of group '" + group.name() + "' from " + group.primary() + " to " + name + " begins");
     }
 
-    /** The other replicas, where there are some and all of them are of older releases than this one; null otherwise. */
+    /** The other replicas, if there are any and all of them run older releases than the candidate; null otherwise. */
     private static @Nullable String olderThan(View view, Heard candidate) {
         Release own = Release.of(candidate.sighting().version());
         List<String> others = new ArrayList<>();
@@ -142,7 +142,7 @@ public final class PlannedSwitch {
         return member + " is out of service (hactl unfence " + group.name() + " " + member + " --reason ... ends it)";
     }
 
-    /** What speaks against the replicas that are there, to end a sentence; empty where nothing does. */
+    /** The reasons against the reachable replicas, as the end of a sentence; empty if there are none. */
     public static String unfit(View view) {
         String reasons = view.reachableFollowers().stream()
                 .filter(follower -> Suitability.unfitness(view, follower) != null)

@@ -8,13 +8,14 @@ import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.words.Release;
 import org.haarbiter.words.Sighting;
 
-/** Which of several becomes the primary where any of them may. Stateless. */
+/** Picks the primary among several members that are all eligible. Stateless. */
 public final class Preference {
     private Preference() {}
 
     /**
-     * Who isn't in an evacuated site; then who isn't to be promoted last; then the oldest release, since no older server could follow a newer one; then the most applied, so that
-     * it opens soonest; then by priority; then the old primary's site; then the name. Any of them may be chosen.
+     * The best of the given members, all of which are eligible. Members outside evacuated sites come first, then members that aren't
+     * marked to be promoted last. Next comes the oldest release, since no older server could follow a newer one. Then comes the member
+     * that has applied the most, so that it opens soonest. Priority, the old primary's site and the name break ties, in this order.
      */
     public static Heard best(View view, List<Heard> all) {
         String site = view.adopted().primaryMember().site();
@@ -43,7 +44,10 @@ public final class Preference {
         return best;
     }
 
-    /** The write name can lead to an IP address only. Where the primary has none, nobody relies on that name. */
+    /**
+     * True if the member's address suits the write name, which can lead only to an IP address. If the primary has no IP address, nobody
+     * relies on that name.
+     */
     private static boolean fitsInDns(View view, Heard heard) {
         return !view.adopted().primaryMember().address().numeric()
                 || heard.sighting().address().numeric();

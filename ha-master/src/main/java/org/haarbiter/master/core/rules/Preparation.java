@@ -99,8 +99,8 @@ final class Preparation {
     }
 
     /**
-     * Its new source reads through its own log for what to send first: with gigabytes of log for seconds, in which the first
-     * write after the switch would wait for its acknowledgement.
+     * True if the replica that went ahead has caught up. Its new source first searches its own log for what to send, which takes seconds
+     * with gigabytes of log. Meanwhile the first write after the switch would wait for its acknowledgement.
      */
     private static boolean caughtUp(View view, String vanguard) {
         Heard heard = view.heardOf(vanguard);

@@ -9,7 +9,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchCompleted;
 import org.haarbiter.master.core.state.Trigger;
 
-/** What becomes of a candidate that was chosen. Stateless. */
+/** The rules for a candidate that was chosen. Stateless. */
 final class Promoted {
     private Promoted() {}
 

@@ -10,7 +10,7 @@ import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.NameEntries.NamesPublished;
 import org.haarbiter.master.core.state.TrafficClass;
 
-/** What the DNS servers show of a group. Stateless. */
+/** The rules about the names that the DNS servers show for a group. Stateless. */
 final class Published {
     private Published() {}
 

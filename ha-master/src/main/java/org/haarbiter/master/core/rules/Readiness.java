@@ -16,13 +16,13 @@ import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a group could bear the loss of its primary now. The one answer to that question: rules, {@code why}, {@code status}, metrics and
- * the Sentinel port show it.
+ * Whether a group could bear the loss of its primary now. This is the only answer to that question: rules, {@code why},
+ * {@code status}, metrics and the Sentinel port show it.
  *
- * @param candidates the replicas of which each could take over by itself, by name
- * @param unfit every other replica, by name, with the reason, and what mends it
- * @param spare how many replicas may be lost before a failover isn't possible any more; negative where too few are left
- * @param missing why no failover could end well, as a sentence with what to do; null where one could
+ * @param candidates the names of the replicas that could take over automatically
+ * @param unfit every other replica, by name, with the reason and the remedy
+ * @param spare how many replicas may be lost before a failover isn't possible any more; negative if too few are left
+ * @param missing why no failover could end well, as a sentence with the remedy; null if a failover could
  */
 public record Readiness(
         List<String> candidates,
@@ -59,7 +59,10 @@ public record Readiness(
                 missing(view, reachable, needed, candidates.isEmpty() ? words(unfit) : null));
     }
 
-    /** Why no failover to this member could end well, whatever speaks against its promotion by itself; null where one could. */
+    /**
+     * The reason why no failover to this member could end well, apart from reasons against its automatic promotion; null if a failover
+     * could.
+     */
     public static @Nullable String missingFor(View view, String target) {
         Group group = view.adopted();
         Heard heard = view.heardOf(target);
@@ -67,14 +70,14 @@ public record Readiness(
         return missing(view, reachable(view), needed(group), beyond);
     }
 
-    /** So many replicas must be reached for a failover. */
+    /** The number of replicas that must be reachable for a failover. */
     private static int needed(Group group) {
         return group.losslessByAcknowledgements() && group.acknowledgers() > 0 ? group.sealsNeeded() : 1;
     }
 
     /**
-     * How many there are. A proof counts only those that still hold whatever they have acknowledged. Once the primary is lost a switch begins all
-     * the same: who comes back may complete the proof.
+     * The number of reachable replicas. A proof counts only replicas that still hold all that they have acknowledged. Once the primary
+     * is lost a switch begins all the same, since a returning replica may complete the proof.
      */
     private static int reachable(View view) {
         Group group = view.adopted();

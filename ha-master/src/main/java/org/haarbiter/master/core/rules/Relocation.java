@@ -19,23 +19,23 @@ import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** Planned switches for the sake of a site: away from one that is evacuated, and back. */
+/** Planned switches that move primaries away from an evacuated site, and back. */
 public final class Relocation {
 
-    /** A switch that was given up is tried again after so many times for draining: what kept the candidate behind may pass. */
+    /** An abandoned switch is tried again after this many times the drain limit. The cause of the candidate's lag may pass. */
     private static final int AGAIN_DRAINS = 4;
 
     /**
-     * Where a group would go.
+     * The target of a group's move.
      *
-     * @param to the member that would take over; empty where nobody can now
-     * @param problem why nobody can; empty where one can
+     * @param to the member that would take over; empty if none can now
+     * @param problem the reason why no member can take over; empty if one can
      */
     public record Move(String to, String problem) {}
 
     private Relocation() {}
 
-    /** Where an adopted group would go if the site of its primary were evacuated now. */
+    /** The move that an adopted group would make if the site of its primary were evacuated now. */
     public static Move leaving(View view) {
         Group group = view.adopted();
         String site = group.primaryMember().site();
@@ -48,9 +48,9 @@ public final class Relocation {
     }
 
     /**
-     * Where a group would go if it went back to a site now: to the member that was its primary there, or to another one there.
+     * The move that a group would make back to a site now: to its former primary there, or to another member there.
      *
-     * @param former that member
+     * @param former the member that was the group's primary in that site
      */
     public static Move returning(View view, String site, String former) {
         String held = held(view);

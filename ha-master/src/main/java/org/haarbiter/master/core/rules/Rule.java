@@ -5,7 +5,10 @@ import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Pass;
 import org.jspecify.annotations.Nullable;
 
-/** What the leader does about a group: an ordered table, the first rule that acts or holds ends the search. Each sentence says what its rule does. */
+/**
+ * The leader's rules for a group, as an ordered table. The first rule that acts or holds ends the search. Each sentence says what
+ * its rule does.
+ */
 public enum Rule {
     ADOPT(
             "A group is adopted once every expected member is heard of, one follows nobody, all others follow it, and nothing speaks against it.",
@@ -101,12 +104,12 @@ public enum Rule {
         this.check = check;
     }
 
-    /** What the rule does, for operators. */
+    /** The rule's description, for operators. */
     public String sentence() {
         return sentence;
     }
 
-    /** What the rule says of this view. Every rule but {@link #ADOPT} needs an adopted group. Same view, same verdict. */
+    /** The rule's verdict on this view. Every rule but {@link #ADOPT} needs an adopted group. Same view, same verdict. */
     public Verdict check(View view) {
         return check.apply(view);
     }

@@ -11,7 +11,7 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.Sighting;
 
-/** When nothing is heard of the primary. */
+/** The rule for a primary of which nothing is heard. */
 final class Silence {
     static Verdict check(View view) {
         Group group = view.adopted();

@@ -10,7 +10,7 @@ import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** How a switch begins for which nobody has asked. */
+/** Begins switches that no operator has asked for. */
 final class Start {
     /** Why the group's primary can't be counted on any more; null where it can. */
     static @Nullable String whyLost(View view) {

@@ -50,7 +50,7 @@ final class Stopped {
         return view.closedBySilence() ? "the permission of " + primary + " has run out" : null;
     }
 
-    /** A member that takes no writes and has no input, whatever it holds, unless it is half a copy; null where that isn't sure. */
+    /** The member's report, if it takes no writes, has no input and isn't half a copy, whatever else it holds. Null if that isn't sure. */
     static @Nullable Heard cutOff(View view, @Nullable String member) {
         long epoch = view.adopted().epoch();
         Heard heard = member == null ? null : view.heardOf(member);

@@ -14,12 +14,15 @@ import org.haarbiter.words.Position;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** When a candidate is there and doesn't open: it can't apply, its delay isn't over, its agent lacks a right. */
+/** Handles a candidate that is there but doesn't open: it can't apply, its delay isn't over, or its agent lacks a privilege. */
 final class Stuck {
-    /** A large transaction may take longer; whoever has it behind him is the better candidate then. */
+    /**
+     * How long a candidate may stall. A large transaction may take longer; a member that has already applied it is the better candidate
+     * then.
+     */
     private static final long PATIENCE_NANOS = Limits.nanos(5_000);
 
-    /** The same where the candidate's agent has named what stands in the way. */
+    /** How long a candidate may stall if its agent has named the obstacle. */
     private static final long KNOWN_NANOS = Limits.nanos(1_000);
 
     static Verdict check(View view) {
@@ -46,7 +49,7 @@ final class Stuck {
                         null);
     }
 
-    /** The candidate before, while it is as stuck as it was: if it were chosen again, it would be given up again, without end. */
+    /** True if the member is the previous candidate and is still stuck. If it were chosen again, it would be given up again, without end. */
     static boolean givenUp(View view, Heard heard, Phase.Sealing sealing) {
         Group group = view.adopted();
         return sealing.trigger() == Trigger.CANDIDATE_LOST

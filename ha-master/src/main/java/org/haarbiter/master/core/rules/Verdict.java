@@ -2,7 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import org.haarbiter.master.core.state.Entry;
 
-/** What a rule says of a group. */
+/** A rule's verdict on a group. */
 public sealed interface Verdict {
 
     /** The sentence an operator reads. */
@@ -12,10 +12,10 @@ public sealed interface Verdict {
     record Act(Entry entry, String sentence) implements Verdict {}
 
     /**
-     * The rule applies and holds everything after it back.
+     * The rule applies and holds all later rules back.
      *
-     * @param forTurn it would act, were not so many other groups switching
-     * @param untilNanos when it is to be asked again, though nothing may be heard until then; {@link Long#MAX_VALUE} for no such time
+     * @param forTurn whether the rule would act if fewer other groups were switching
+     * @param untilNanos when the rule is to be asked again, even if nothing is heard until then; {@link Long#MAX_VALUE} for no such time
      */
     record Hold(String sentence, boolean forTurn, long untilNanos) implements Verdict {
         Hold(String sentence) {

@@ -15,15 +15,15 @@ import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.ServerState;
 
-/** Which members of a group clients may be sent to now, as far as this leader has heard. */
+/** Finds the members of a group that clients may be sent to now, as far as this leader has heard. */
 public final class WhoIsWell {
-    /** Once a member has come back, the next one of its group does so many silences later: names that flap help nobody. */
+    /** After one member has come back, the next member of its group comes back this many silences later. Names that flap help nobody. */
     public static final int REST_SILENCES = 4;
 
     /**
-     * What is found now.
+     * The members that may serve clients now.
      *
-     * @param mayReturn whether the group has rested since somebody came back
+     * @param mayReturn whether the group has rested since a member came back
      * @param mayMove whether the addresses of a member's nodes may change
      */
     public static Serving found(View view, boolean mayReturn, Predicate<String> mayMove) {
@@ -87,8 +87,8 @@ public final class WhoIsWell {
     }
 
     /**
-     * It holds all that the primary had at this moment; {@link Long#MIN_VALUE} for no moment. One that comes back with little or no data
-     * seems to lag behind by nothing while it fetches the rest.
+     * The latest moment for which the member holds all that the primary had; {@link Long#MIN_VALUE} if there is none. A member that
+     * comes back with little or no data seems to have no lag while it fetches the rest.
      */
     private static long heldAllNanos(View view, Heard last) {
         if (view.said().history().newest() == null

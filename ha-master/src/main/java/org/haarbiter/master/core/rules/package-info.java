@@ -1,4 +1,4 @@
-/** What the arbiter does by itself: the table of rules, and what each of them weighs. */
+/** The arbiter's automatic actions: the table of rules, and the checks of each rule. */
 @NullMarked
 package org.haarbiter.master.core.rules;
 

@@ -26,10 +26,13 @@ public record AuditEvent(
         String by,
         String text,
         SortedMap<String, String> details) {
-    /** Of the text and the details, in characters: every master keeps {@link ClusterState#RECENT_LIMIT} events in its memory. */
+    /**
+     * The maximum length of the text and the details, in characters. Every master keeps {@link ClusterState#RECENT_LIMIT} events in its
+     * memory.
+     */
     private static final int LONGEST = 10_000;
 
-    /** Names, numbers and times are never cut, however many there are. */
+    /** The length up to which a text is never cut. So names, numbers and times stay whole, however many there are. */
     private static final int SHORT = 200;
 
     /** Copies the details. Where all is too long, no text keeps more than its share. */

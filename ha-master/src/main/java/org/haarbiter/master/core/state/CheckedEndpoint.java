@@ -3,14 +3,14 @@ package org.haarbiter.master.core.state;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One address of an {@link EndpointGroup}, and how it stands with it. Immutable.
+ * One address of an {@link EndpointGroup}, and its state. Immutable.
  *
  * @param address a literal IPv4 or IPv6 address
- * @param site where it stands; empty where that isn't told
- * @param weight how much of the traffic it takes beside others, 1 to 1000
- * @param order in groups that prefer some endpoints, the lower the better; 0 to 1000
- * @param capacity how much it can hold, in the unit of {@link EndpointGroup#loads}; 0 where that isn't told
- * @param state what was decided of it
+ * @param site the endpoint's site; empty if that isn't given
+ * @param weight the endpoint's share of the traffic relative to others, 1 to 1000
+ * @param order the endpoint's rank in groups that prefer some endpoints, the lower the better; 0 to 1000
+ * @param capacity the load that the endpoint can take, in the unit of {@link EndpointGroup#loads}; 0 if that isn't given
+ * @param state the decisions about the endpoint
  */
 public record CheckedEndpoint(String address, String site, int weight, int order, long capacity, State state) {
 
@@ -20,31 +20,31 @@ public record CheckedEndpoint(String address, String site, int weight, int order
     /** The most that a capacity and a load may be. */
     public static final long MOST_CAPACITY = 1_000_000_000;
 
-    /** What a quorum of masters found. */
+    /** An endpoint's health, as a quorum of masters found it. */
     public enum Health {
-        /** Nothing yet, or nothing since its address or the check changed. */
+        /** The endpoint has no finding yet, or none since its address or the check changed. */
         UNCHECKED,
-        /** It can be used. */
+        /** The endpoint can be used. */
         HEALTHY,
-        /** It can't. */
+        /** The endpoint can't be used. */
         UNHEALTHY
     }
 
-    /** What a person has ordered. */
+    /** An operator's order for an endpoint. */
     public enum Order {
-        /** No clients are to be sent to it: it is being worked on. */
+        /** No clients are to be sent to the endpoint: it is under maintenance. */
         DRAINED,
-        /** Clients are sent to it, whatever the checks find. */
+        /** Clients are sent to the endpoint, whatever the checks find. */
         HELD_IN,
-        /** No clients are sent to it, whatever the checks find. */
+        /** No clients are sent to the endpoint, whatever the checks find. */
         HELD_OUT;
 
-        /** Clients are kept away from it. */
+        /** True if this order keeps clients away from the endpoint. */
         public boolean keepsOut() {
             return this != HELD_IN;
         }
 
-        /** For people. */
+        /** The order as text for operators. */
         public String words() {
             return switch (this) {
                 case DRAINED -> "drained";
@@ -62,13 +62,13 @@ public record CheckedEndpoint(String address, String site, int weight, int order
     public record ByHand(Order order, String by, String reason, long sinceMillis) {}
 
     /**
-     * What was decided.
+     * The decisions about an endpoint.
      *
-     * @param health what the masters found
-     * @param why what they said when that changed; empty before
-     * @param sinceMillis the leader's wall clock when it changed, or when the endpoint was set; a label for people
-     * @param served whether clients may be sent to it; see {@link EndpointGroup}
-     * @param byHand what a person has ordered; null where nobody has
+     * @param health the health that the masters found
+     * @param why the masters' reasons when the health changed; empty before
+     * @param sinceMillis the leader's wall clock when the health changed, or when the endpoint was set; a label for people
+     * @param served whether clients may be sent to the endpoint; see {@link EndpointGroup}
+     * @param byHand an operator's order; null if there is none
      */
     public record State(
             Health health,
@@ -77,17 +77,17 @@ public record CheckedEndpoint(String address, String site, int weight, int order
             boolean served,
             @Nullable ByHand byHand) {}
 
-    /** As it is before anybody has looked. */
+    /** The state of an endpoint before its first check. */
     static State unchecked(boolean served, long wallMillis, @Nullable ByHand byHand) {
         return new State(Health.UNCHECKED, "", wallMillis, served, byHand);
     }
 
-    /** A person keeps clients away from it. */
+    /** True if an operator keeps clients away from the endpoint. */
     boolean keptOut() {
         return state.byHand() != null && state.byHand().order().keepsOut();
     }
 
-    /** Clients may be sent to it for its own sake, and not only because there is nobody better. */
+    /** True if clients may be sent to the endpoint on its own merit, not only for lack of a better endpoint. */
     public boolean fit() {
         if (state.byHand() != null) {
             return !state.byHand().order().keepsOut();
@@ -108,7 +108,7 @@ public record CheckedEndpoint(String address, String site, int weight, int order
         return withState(new State(state.health(), state.why(), state.sinceMillis(), state.served(), byHand));
     }
 
-    /** Why no endpoint can be so, as a sentence with the setting and its value; null where one can. */
+    /** The reason why this endpoint is invalid, as a sentence with the setting and its value; null if it is valid. */
     @Nullable
     String problem() {
         if (weight < 1 || weight > MOST_WEIGHT) {

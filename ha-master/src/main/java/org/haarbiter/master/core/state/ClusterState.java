@@ -10,17 +10,17 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the log says. Immutable; the same on every master at the same index.
+ * The state that results from the log. Immutable; the same on every master at the same index.
  *
- * @param groups by name
- * @param expected by name: groups that aren't adopted yet and for whose agents adoption waits; never one of the above
- * @param fleetPause pauses every group; null where none
- * @param sites by name: data centres of which people have said something as a whole
- * @param records what people have put into the zone, by {@link RecordsByHand#key}
- * @param endpoints groups of endpoints by name; no database, traffic class or address by hand has the name of one
- * @param formerEndpoints by name, groups of endpoints that were removed, and maybe are in the DNS yet, with the log index of the
- *     entry that did so
- * @param formerGroups by name, groups of databases that were adopted and are forgotten; never one of the adopted
+ * @param groups the adopted groups, by name
+ * @param expected the groups that aren't adopted yet and for whose agents adoption waits, by name; never an adopted group
+ * @param fleetPause the pause of every group; null if there is none
+ * @param sites the data centres for which operators have given orders as a whole, by name
+ * @param records the records that operators have put into the zone, by {@link RecordsByHand#key}
+ * @param endpoints the groups of endpoints, by name; no database, traffic class or manual address has the name of such a group
+ * @param formerEndpoints the removed groups of endpoints that may still be in the DNS, by name, each with the log index of its
+ *     removal
+ * @param formerGroups the groups of databases that were adopted and are forgotten, by name; never a group that is adopted now
  * @param namesIndex the log index of the newest entry by which DNS names may have changed; 0 before the first
  * @param recent the newest lines of the switch log, oldest first, at most {@link #RECENT_LIMIT}
  */
@@ -51,7 +51,7 @@ public record ClusterState(
         recent = List.copyOf(recent);
     }
 
-    /** Before the first entry. */
+    /** The state before the first entry. */
     public static ClusterState empty() {
         return new ClusterState(
                 new TreeMap<>(),
@@ -71,7 +71,7 @@ public record ClusterState(
         return groups.get(name);
     }
 
-    /** The group that has this traffic class, or a removed one whose name is still to go; null where none has. */
+    /** The group that has this traffic class, even a removed class whose name is still to go; null if no group has it. */
     public @Nullable Group groupOfClass(String name) {
         return groups.values().stream()
                 .filter(group -> group.classes().containsKey(name))
@@ -137,7 +137,7 @@ public record ClusterState(
                 appended(event));
     }
 
-    /** With these groups of endpoints instead of those of the same names. */
+    /** The state with these groups of endpoints replacing the groups of the same names. */
     ClusterState withEndpoints(Iterable<EndpointGroup> changes, AuditEvent event) {
         TreeMap<String, EndpointGroup> changed = new TreeMap<>(endpoints);
         TreeMap<String, Long> former = new TreeMap<>(formerEndpoints);
@@ -160,7 +160,7 @@ public record ClusterState(
         return withEndpoints(left, former, event.index(), event);
     }
 
-    /** These names of removed groups of endpoints aren't in the DNS any more. */
+    /** The state after these names of removed groups of endpoints have left the DNS. */
     ClusterState withoutFormerEndpoints(Iterable<String> names, AuditEvent event) {
         TreeMap<String, Long> former = new TreeMap<>(formerEndpoints);
         names.forEach(former::remove);
@@ -173,7 +173,7 @@ public record ClusterState(
                 groups, expected, fleetPause, sites, records, changed, former, formerGroups, index, appended(event));
     }
 
-    /** A group that is adopted is expected no more, nor is one of its name forgotten. */
+    /** The state with this group adopted. No group of its name counts as expected or forgotten any more. */
     ClusterState withAdopted(Group group, AuditEvent event) {
         TreeMap<String, FormerGroup> former = new TreeMap<>(formerGroups);
         former.remove(group.name());
@@ -182,7 +182,7 @@ public record ClusterState(
                 .with(group, event);
     }
 
-    /** An adopted group is forgotten, and its names are to go. */
+    /** The state with an adopted group forgotten; the group's names are to go. */
     ClusterState withoutGroup(Group group, AuditEvent event) {
         TreeMap<String, Group> left = new TreeMap<>(groups);
         left.remove(group.name());
@@ -193,7 +193,7 @@ public record ClusterState(
         return withFormerGroups(left, former, Evacuation.without(sites, group.name()), event.index(), appended(event));
     }
 
-    /** No DNS server shows the names of these forgotten groups any more. */
+    /** The state once no DNS server shows the names of these forgotten groups any more. */
     ClusterState withNamesGone(Iterable<String> names, AuditEvent event) {
         TreeMap<String, FormerGroup> former = new TreeMap<>(formerGroups);
         names.forEach(
@@ -211,7 +211,7 @@ public record ClusterState(
                 left, expected, fleetPause, newSites, records, endpoints, formerEndpoints, former, index, events);
     }
 
-    /** The forgotten group of whose traffic classes one has this name, which is still to go from the DNS; null where none has. */
+    /** The forgotten group that had a traffic class of this name, which is still to go from the DNS; null if there is none. */
     public @Nullable String formerGroupOfClass(String name) {
         return formerGroups.entrySet().stream()
                 .filter(former -> former.getValue().holds(name))
@@ -261,7 +261,7 @@ public record ClusterState(
                 appended(event));
     }
 
-    /** What was said of a data centre; {@link Site#PLAIN} where nothing was. */
+    /** The orders for a data centre; {@link Site#PLAIN} if there are none. */
     public Site site(String name) {
         return sites.getOrDefault(name, Site.PLAIN);
     }

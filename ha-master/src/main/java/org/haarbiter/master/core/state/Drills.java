@@ -1,11 +1,11 @@
 package org.haarbiter.master.core.state;
 
-/** What may be done to a group to prove that it can switch. */
+/** The drills that a group allows, to prove that it can switch. */
 public enum Drills {
-    /** Nothing. */
+    /** No drills. */
     NONE,
     /** A planned switch, which loses nothing. */
     SWITCHOVER,
-    /** That, or its primary's server is killed: what is lost by it is what the group's durability lets a crash lose. */
+    /** A planned switch, or killing the primary's server. A kill loses what the group's durability lets a crash lose. */
     KILL
 }

@@ -1,12 +1,12 @@
 package org.haarbiter.master.core.state;
 
-/** What a group promises of acknowledged writes. */
+/** A group's guarantee for acknowledged writes. */
 public enum Durability {
     /** No write that a client saw acknowledged is missing after a switch; where that can't be proved, no automatic switch. */
     LOSSLESS,
     /**
-     * As {@link #AVAILABLE}, but nobody is promoted by itself who may lack more than a stated amount of what the old primary
-     * wrote up to the moment at which it stopped, or may have.
+     * Like {@link #AVAILABLE}, but no member is promoted automatically if it may lack more than a stated amount of the old primary's
+     * writes. Writes count up to the moment at which that primary stopped, or may have stopped.
      */
     BOUNDED,
     /** Writes are available as soon as it is sure that the old primary takes none; the newest may be missing. */

@@ -3,19 +3,19 @@ package org.haarbiter.master.core.state;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How every master finds out whether an endpoint of a group can be used. Immutable.
+ * The check by which every master finds out whether an endpoint of a group can be used. Immutable.
  *
- * @param kind what has to succeed
- * @param port where, 1 to 65535
- * @param path what is asked for, of {@link Kind#HTTP} and {@link Kind#HTTPS}; empty otherwise
+ * @param kind the operation that has to succeed
+ * @param port the port to check, 1 to 65535
+ * @param path the path that {@link Kind#HTTP} and {@link Kind#HTTPS} request; empty otherwise
  * @param host the Host header and the name that a TLS server is asked for; empty for the endpoint's address
- * @param expectedStatus of the answer to HTTP, 100 to 599; 0 for any from 200 to 399
- * @param expectedBody what must stand in the first {@link #BODY_LIMIT_BYTES} of the answer to HTTP; empty for anything
+ * @param expectedStatus the status of the HTTP answer, 100 to 599; 0 for any from 200 to 399
+ * @param expectedBody the text that must occur in the first {@link #BODY_LIMIT_BYTES} of the HTTP answer; empty for anything
  * @param trusted whether a TLS server's certificate must be of an authority that the master trusts, and for {@code host}
- * @param intervalMillis from one check of an endpoint to its next, give or take a tenth
+ * @param intervalMillis the time from one check of an endpoint to its next, give or take a tenth
  * @param timeoutMillis the longest that a check may take, connecting included; at most the interval
- * @param rise so many successes in a row make an endpoint healthy to a master
- * @param fall so many failures in a row make it unhealthy
+ * @param rise the number of successes in a row that make an endpoint healthy to a master
+ * @param fall the number of failures in a row that make an endpoint unhealthy
  */
 public record EndpointCheck(
         Kind kind,
@@ -30,7 +30,7 @@ public record EndpointCheck(
         int rise,
         int fall) {
 
-    /** So much of an answer is looked at. */
+    /** The number of bytes of an answer that are examined. */
     public static final int BODY_LIMIT_BYTES = 64 * 1024;
 
     private static final int LEAST_INTERVAL_MILLIS = 200;
@@ -41,29 +41,29 @@ public record EndpointCheck(
     private static final String PATH = "/[!-~]*";
     private static final String HOST = "[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?";
 
-    /** What has to succeed. */
+    /** The operation that has to succeed. */
     public enum Kind {
         /** A connection is accepted. */
         TCP,
         /** A request is answered as expected. */
         HTTP,
-        /** The same, over TLS. */
+        /** A request over TLS is answered as expected. */
         HTTPS,
         /** A TLS handshake is completed. */
         TLS;
 
-        /** It asks for a path. */
+        /** True if the check requests a path. */
         public boolean asks() {
             return this == HTTP || this == HTTPS;
         }
 
-        /** It begins with a TLS handshake. */
+        /** True if the check begins with a TLS handshake. */
         public boolean encrypts() {
             return this == HTTPS || this == TLS;
         }
     }
 
-    /** Why nothing can be checked so, as a sentence with the setting and its value; null where it can. */
+    /** The reason why this check is invalid, as a sentence with the setting and its value; null if it is valid. */
     public @Nullable String problem() {
         if (port < 1 || port > 65_535) {
             return "port: " + port + " (must be 1 to 65535)";
@@ -111,7 +111,7 @@ public record EndpointCheck(
         return fall < 1 || fall > MOST_COUNT ? "fall: " + fall + " (must be 1 to " + MOST_COUNT + ")" : null;
     }
 
-    /** For people. */
+    /** The check as text for operators. */
     public String words() {
         return switch (kind) {
             case TCP -> "TCP port " + port;

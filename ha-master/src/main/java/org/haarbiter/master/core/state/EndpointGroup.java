@@ -11,25 +11,25 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Addresses of something that isn't a database, such as an application's front or ways out to the world, of which a DNS name holds
- * those that can be used. The masters check each; what a quorum of them finds is decided by the leader and stands in the log.
- * Immutable.
+ * The addresses of a service that isn't a database, such as an application's front end or outbound gateways. A DNS name holds the
+ * usable addresses. The masters check each address; the leader decides by the findings of a quorum, and the decision stands in the
+ * log. Immutable.
  *
- * <p>Which endpoints are {@link CheckedEndpoint.State#served served} follows from the state before and what was found: those that
- * are fit, where there are {@code minHealthy} of them and one at least. Where there are fewer, nobody more is taken out: those
- * that were served stay, however they are, and whoever is fit is added. So a name is never empty, and a fault that all endpoints, or
- * the masters' network, have at once moves nobody.
+ * <p>The {@link CheckedEndpoint.State#served served} endpoints follow from the previous state and the findings. The fit endpoints
+ * are served if there are {@code minHealthy} of them, and at least one. If there are fewer, no further endpoint is taken out: served
+ * endpoints stay, whatever their health, and fit endpoints are added. So a name is never empty, and a fault of all endpoints at
+ * once, or of the masters' network, moves no clients.
  *
- * @param name its own, and its name in the DNS, relative to the zone
+ * @param name the group's name, which is also its name in the DNS, relative to the zone
  * @param ttlSeconds for how long resolvers may keep the name, 0 to 86400
- * @param mode which of the endpoints that are served the name holds
- * @param minHealthy with fewer fit endpoints nobody is taken out; 0 is as 1
- * @param check of each
- * @param loads by region, how much its clients send at the most, in the unit of the endpoints' capacities; under the empty name, what
- *     comes from those of no region; what isn't named isn't told, and not limited
- * @param setIndex the log index of the entry by which a person last set it
- * @param namesIndex the log index of the newest entry by which its name may hold something else
- * @param endpoints by name
+ * @param mode which of the served endpoints the name holds
+ * @param minHealthy with fewer fit endpoints than this, no endpoint is taken out; 0 counts as 1
+ * @param check the check of each endpoint
+ * @param loads the peak load of each region's clients, in the unit of the endpoints' capacities. The empty name stands for clients
+ *     of no region. A missing region's load is unknown, and not limited
+ * @param setIndex the log index of the entry by which an operator last set the group
+ * @param namesIndex the log index of the newest entry that may have changed what the group's name holds
+ * @param endpoints the endpoints, by name
  */
 public record EndpointGroup(
         String name,
@@ -42,20 +42,20 @@ public record EndpointGroup(
         long namesIndex,
         SortedMap<String, CheckedEndpoint> endpoints) {
 
-    /** A group has so many endpoints at most. */
+    /** The maximum number of endpoints in a group. */
     public static final int MOST_ENDPOINTS = 64;
 
-    /** All groups together have so many endpoints at most: each master tells the leader of every one. */
+    /** The maximum number of endpoints in all groups together, since each master reports on every endpoint to the leader. */
     public static final int MOST_IN_ALL = 2_000;
 
-    /** What a quorum of masters found of an endpoint, and why. */
+    /** The finding of a quorum of masters on an endpoint, with the reason. */
     public record Judgement(boolean healthy, String why) {}
 
     /** Which endpoints the name holds. */
     public enum Mode {
-        /** All that are served. */
+        /** All served endpoints. */
         ALL,
-        /** Those of the lowest {@link CheckedEndpoint#order} of which any is served. */
+        /** The endpoints of the lowest {@link CheckedEndpoint#order} that has a served endpoint. */
         FIRST
     }
 
@@ -65,7 +65,7 @@ public record EndpointGroup(
         endpoints = Collections.unmodifiableSortedMap(new TreeMap<>(endpoints));
     }
 
-    /** Why there can't be such a group, as a sentence with the setting and its value; null where there can. */
+    /** The reason why this group is invalid, as a sentence with the setting and its value; null if it is valid. */
     public @Nullable String problem() {
         if (ttlSeconds < 0 || ttlSeconds > 86_400) {
             return "ttl-seconds: " + ttlSeconds + " (must be 0 to 86400)";
@@ -106,7 +106,7 @@ public record EndpointGroup(
         return keptOutProblem();
     }
 
-    /** Why a person may not order that; null where nothing speaks against it. */
+    /** The reason why an operator may not give this order; null if nothing speaks against it. */
     public @Nullable String orderProblem(String endpoint, CheckedEndpoint.@Nullable ByHand order) {
         CheckedEndpoint present = endpoints.get(endpoint);
         if (present == null) {
@@ -138,10 +138,10 @@ public record EndpointGroup(
     }
 
     /**
-     * As a person sets it, with what is known of endpoints that stay. In a new group clients are sent to everybody until somebody has
-     * looked; one that joins later, or has moved, waits until it was found healthy.
+     * The group as an operator sets it, with the known state of the endpoints that stay. In a new group all endpoints are served until
+     * they are checked. An endpoint that joins later, or has moved, waits until it is found healthy.
      *
-     * @param before the group of this name; null where there is none
+     * @param before the previous group of this name; null if there is none
      */
     public EndpointGroup after(@Nullable EndpointGroup before, long index, long wallMillis) {
         TreeMap<String, CheckedEndpoint> merged = new TreeMap<>();
@@ -173,7 +173,7 @@ public record EndpointGroup(
                 settled(merged));
     }
 
-    /** After the masters found so much of these endpoints; those that it doesn't have any more are left out. */
+    /** The group after these judgements of the masters. Judgements on endpoints that the group no longer has are ignored. */
     EndpointGroup judged(SortedMap<String, Judgement> judgements, long wallMillis) {
         TreeMap<String, CheckedEndpoint> judged = new TreeMap<>(endpoints);
         judgements.forEach((endpoint, found) -> judged.computeIfPresent(
@@ -187,7 +187,7 @@ public record EndpointGroup(
         return withEndpoints(settled(judged));
     }
 
-    /** After a person's order, or its end where null. */
+    /** The group after an operator's order for an endpoint; a null order ends the present order. */
     public EndpointGroup ordered(String endpoint, CheckedEndpoint.@Nullable ByHand order) {
         TreeMap<String, CheckedEndpoint> ordered = new TreeMap<>(endpoints);
         ordered.computeIfPresent(endpoint, (key, was) -> was.withByHand(order));
@@ -198,7 +198,7 @@ public record EndpointGroup(
         return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, namesIndex, changed);
     }
 
-    /** As its name may hold something else since that entry. */
+    /** The group, marked with the index of an entry that may have changed what its name holds. */
     EndpointGroup named(long index) {
         return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, index, endpoints);
     }
@@ -227,7 +227,7 @@ public record EndpointGroup(
         return Collections.unmodifiableSortedSet(names);
     }
 
-    /** Those that are served only because too few are fit. */
+    /** The endpoints that are served only because too few are fit. */
     public SortedSet<String> keptForWantOfBetter() {
         TreeSet<String> names = new TreeSet<>(served());
         names.removeIf(endpoint -> {
@@ -238,10 +238,10 @@ public record EndpointGroup(
     }
 
     /**
-     * Which addresses the name holds, never none.
+     * The addresses that the name holds, never none.
      *
-     * @param sitesByRegion by region, its sites, the nearest first; without any, the name is the same for everybody
-     * @return by region, and under the empty name for clients of no region, sorted
+     * @param sitesByRegion each region's sites, the nearest first; without any, the name is the same for all clients
+     * @return the sorted addresses by region, and under the empty name for clients of no region
      */
     public SortedMap<String, List<String>> addresses(SortedMap<String, List<String>> sitesByRegion) {
         TreeMap<String, List<String>> addresses = new TreeMap<>();
@@ -258,7 +258,7 @@ public record EndpointGroup(
         return addresses;
     }
 
-    /** The name holds the same as that of the other. */
+    /** True if this group's name holds the same as the other group's name. */
     boolean namedAs(EndpointGroup other) {
         if (ttlSeconds != other.ttlSeconds
                 || mode != other.mode
@@ -274,7 +274,7 @@ public record EndpointGroup(
         });
     }
 
-    /** What has changed since, for people; empty where nothing has that they could see. */
+    /** The changes since the given state, as text for operators; empty if no visible change happened. */
     String changedFrom(EndpointGroup before) {
         List<String> changes = new ArrayList<>();
         endpoints.forEach((endpoint, each) -> {
@@ -301,7 +301,7 @@ public record EndpointGroup(
         return String.join("; ", changes);
     }
 
-    /** For people. */
+    /** The group as text for operators. */
     public String words() {
         List<String> each = new ArrayList<>();
         endpoints.forEach((endpoint, at) ->

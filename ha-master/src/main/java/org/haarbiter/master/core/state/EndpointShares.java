@@ -8,15 +8,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Who takes how much of the clients' traffic of an {@link EndpointGroup}. A region's clients are sent to the first of its sites
- * where an endpoint is served; how much that can't hold goes to the next ones. Immutable.
+ * Each endpoint's share of the client traffic of an {@link EndpointGroup}. A region's clients are sent to the first of its sites
+ * that has a served endpoint. Traffic beyond that site's capacity goes to the next sites. Immutable.
  *
- * @param perMille by region (empty name: clients of no region) and endpoint, its part of that region's traffic; never 0
- * @param limits where endpoints' capacities keep traffic from where it would go, as sentences; empty where they don't
+ * @param perMille each endpoint's part of a region's traffic, by region (empty name: clients of no region) and endpoint; never 0
+ * @param limits sentences about capacities that keep traffic from where it would go; empty if none do
  */
 public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMille, List<String> limits) {
 
-    /** So that the smallest load can be divided among the most endpoints of the most different weights. */
+    /** The parts in one unit of load: enough to divide the smallest load among the most endpoints with the most different weights. */
     private static final long PARTS = 1_000_000;
 
     /** Copies the collections. */
@@ -28,9 +28,9 @@ public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMi
         limits = List.copyOf(limits);
     }
 
-    /** What a region's clients still want, and have been given. */
+    /** The demand of a region's clients: the part that is still open, and the part that is assigned. */
     private static final class Wish {
-        /** By how near the site is, and there from the best order on, whom they are sent to. */
+        /** The endpoints that the clients are sent to, by the site's nearness, and within a site from the best order on. */
         final TreeMap<Integer, TreeMap<Integer, List<String>>> tiers;
 
         final boolean told;
@@ -56,9 +56,9 @@ public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMi
     }
 
     /**
-     * How it stands.
+     * Computes the present shares.
      *
-     * @param sitesByRegion by region, its sites, the nearest first
+     * @param sitesByRegion each region's sites, the nearest first
      */
     public static EndpointShares of(EndpointGroup group, SortedMap<String, List<String>> sitesByRegion) {
         TreeMap<String, List<String>> regions = new TreeMap<>(sitesByRegion);
@@ -120,7 +120,10 @@ public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMi
         return tiers;
     }
 
-    /** Gives each by its weight, as far as there is room; what one can't take the others of the same tier do. */
+    /**
+     * Assigns traffic to a tier's endpoints by weight, as far as they have room. Traffic that one endpoint can't take goes to the others
+     * of the tier.
+     */
     private static void fill(EndpointGroup group, List<String> tier, Wish wish, TreeMap<String, Long> room) {
         List<String> open = new ArrayList<>(tier);
         open.removeIf(endpoint -> room.getOrDefault(endpoint, 0L) == 0);
@@ -175,7 +178,10 @@ public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMi
         return each;
     }
 
-    /** Each endpoint's part of all traffic whose size is told, in thousandths; where none is told, of that of no region. */
+    /**
+     * Each endpoint's part of all traffic with a known load, in thousandths. If no load is known, the part refers to the traffic of no
+     * region.
+     */
     public SortedMap<String, Integer> ofAll(SortedMap<String, Long> loads) {
         TreeMap<String, Long> sums = new TreeMap<>();
         long all = 0;

@@ -4,7 +4,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What entries have in common when they are applied. */
+/** Helpers that entries share when they are applied. */
 public final class Entries {
     static String givenUp(Group group, String cause) {
         return "given up, " + group.primary() + " stays primary: " + cause;

@@ -1,12 +1,15 @@
 package org.haarbiter.master.core.state;
 
 /**
- * What is written to the Raft log: decisions, never heartbeats. Applying is the only way in which the state changes, on
- * every node from the same bytes. Each entry carries the epoch it was based on and changes nothing when that has passed.
+ * An entry of the Raft log: a decision, never a heartbeat. Applying an entry is the only way in which the state changes, on every
+ * node from the same bytes. Each entry carries the epoch it was based on and changes nothing when that epoch has passed.
  */
 public sealed interface Entry permits Entry.AtEpoch, Entry.AtAnyEpoch {
 
-    /** One that was decided on at an epoch of its group, and changes nothing once that has passed: {@link Invariants} checks it. */
+    /**
+     * An entry that was decided on at an epoch of its group, and changes nothing once that epoch has passed. {@link Invariants} checks
+     * this.
+     */
     sealed interface AtEpoch extends Entry
             permits MemberEntries.MemberJoined,
                     MemberEntries.MemberAway,
@@ -26,11 +29,11 @@ public sealed interface Entry permits Entry.AtEpoch, Entry.AtAnyEpoch {
                     SwitchEntries.SwitchCompleted,
                     SwitchEntries.SwitchAbandoned,
                     NameEntries.NamesPublished {
-        /** The group's epoch when it was proposed. */
+        /** The group's epoch when the entry was proposed. */
         long epoch();
     }
 
-    /** One that holds whatever the epoch is: a person's word, or something about many groups or none. */
+    /** An entry that holds at any epoch: an operator's order, or a decision about many groups or none. */
     sealed interface AtAnyEpoch extends Entry
             permits MemberEntries.GroupAdopted,
                     MemberEntries.GroupExpected,
@@ -64,17 +67,17 @@ public sealed interface Entry permits Entry.AtEpoch, Entry.AtAnyEpoch {
         }
     }
 
-    /** The group it is about; empty for the whole fleet. */
+    /** The group that the entry is about; empty for the whole fleet. */
     String group();
 
-    /** The leader's wall clock when it was proposed; a label for people. */
+    /** The leader's wall clock when the entry was proposed; a label for people. */
     long wallMillis();
 
     /**
-     * The state after it.
+     * The state after this entry.
      *
-     * @param index its index in the log
-     * @return the same object where the entry came too late and changes nothing
+     * @param index the entry's index in the log
+     * @return the same object if the entry came too late and changes nothing
      */
     ClusterState applyTo(ClusterState state, long index);
 }

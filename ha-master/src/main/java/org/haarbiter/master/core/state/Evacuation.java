@@ -6,14 +6,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why the primaries of a data centre are to be elsewhere, and which groups have left it. With this in the log a new leader goes on
- * where the one before it stopped. Immutable.
+ * The evacuation of a data centre: why its primaries are to be elsewhere, and which groups have left it. With this record in the
+ * log, a new leader goes on where the previous leader stopped. Immutable.
  *
- * @param stage what is done about it now
+ * @param stage the present stage
  * @param parallel how many groups are on the move at the same time
- * @param by who wants it
- * @param reason why
- * @param wallMillis since when, by the leader's clock
+ * @param by the operator who ordered the evacuation
+ * @param reason the operator's reason
+ * @param wallMillis the time of the order, by the leader's clock
  * @param left the groups that left the site since then, by whatever switch, each with the member that was its primary there
  */
 public record Evacuation(
@@ -22,24 +22,24 @@ public record Evacuation(
     /** How many groups may be on the move at the most. */
     public static final int MOST_PARALLEL = 100;
 
-    /** How far it is. */
+    /** The stage of an evacuation. */
     public enum Stage {
-        /** Groups are switched over to members elsewhere, and those that can't be yet follow once they can. */
+        /** Groups are switched over to members elsewhere. Groups that can't switch yet follow once they can. */
         LEAVING,
-        /** No group is moved any more; still nobody in the site is chosen while there is another. */
+        /** No group is moved any more. Members in the site are still not chosen while there is another candidate. */
         STOPPED,
         /** The groups that have left are switched back. */
         RETURNING,
         /** No group is moved any more; the site is like any other. */
         RETURN_STOPPED;
 
-        /** Nobody in the site is to become a primary while there is another. */
+        /** True if no member in the site is to become a primary while there is another candidate. */
         public boolean avoids() {
             return this == LEAVING || this == STOPPED;
         }
     }
 
-    /** What a person can want of it. */
+    /** The orders that an operator can give for an evacuation. */
     public enum Act {
         /** The primaries leave. */
         EVACUATE,
@@ -47,7 +47,7 @@ public record Evacuation(
         STOP,
         /** The groups that have left come back. */
         RETURN,
-        /** It is over, and every group stays where it is. */
+        /** The evacuation is over, and every group stays where it is. */
         END
     }
 
@@ -102,7 +102,7 @@ public record Evacuation(
         };
     }
 
-    /** Nobody waits for the return of a group that is forgotten. */
+    /** The sites without a forgotten group: no evacuation waits for that group's return. */
     static SortedMap<String, Site> without(SortedMap<String, Site> sites, String group) {
         TreeMap<String, Site> changed = new TreeMap<>(sites);
         sites.forEach((name, site) -> {
@@ -126,7 +126,7 @@ public record Evacuation(
         }
     }
 
-    /** What is known of the sites once this has become of a group: who has left one that is evacuated, and who is back. */
+    /** The sites after this change of a group. They record which groups have left an evacuated site, and which are back. */
     static SortedMap<String, Site> followed(SortedMap<String, Site> sites, @Nullable Group before, Group after) {
         if (before == null || sites.isEmpty()) {
             return sites;

@@ -8,17 +8,17 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
 
 /**
- * A group that a person has announced before its agents report: it is adopted by itself only once all of them do, and is
- * promised this. Immutable.
+ * A group that an operator has announced before its agents report. The group is adopted automatically only once all its agents
+ * report, and gets this policy. Immutable.
  *
- * @param group its name
- * @param engine what its agents must say; compared as a word, nothing else is made of it
+ * @param group the group's name
+ * @param engine the engine that its agents must report; only compared as a word
  * @param positionKind how its positions compare
- * @param policy what it is promised when it is adopted
+ * @param policy the policy that the group gets when it is adopted
  * @param members the addresses of all its servers, never empty
- * @param by who announced it
- * @param reason why
- * @param wallMillis when; a label
+ * @param by the operator who announced the group
+ * @param reason the operator's reason
+ * @param wallMillis the time of the announcement; a label
  */
 public record Expected(
         String group,

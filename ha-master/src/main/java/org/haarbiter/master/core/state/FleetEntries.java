@@ -9,13 +9,13 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** What persons order for a while, of a group, a site or the whole fleet, and what was done about it. */
+/** The entries for operators' temporary orders about a group, a site or the whole fleet, and for the actions taken on them. */
 public final class FleetEntries {
 
     /**
-     * Automatic action stops, for a group or (empty group) the fleet; set again it only changes reason and end.
+     * Automatic action stops for a group, or for the fleet if the group is empty. Pausing again only changes the reason and the end.
      *
-     * @param forMillis how long at most; 0 until somebody ends it
+     * @param forMillis the longest duration; 0 until an operator ends the pause
      */
     public record Paused(String group, String by, String reason, long wallMillis, long forMillis)
             implements Entry.AtAnyEpoch {
@@ -36,10 +36,10 @@ public final class FleetEntries {
     }
 
     /**
-     * A person works on a member: it isn't promoted, no client is sent to it, and what is wrong with it is expected. Set again it
-     * only changes reason and end.
+     * An operator works on a member: the member isn't promoted, gets no clients, and its problems are expected. Starting the downtime
+     * again only changes the reason and the end.
      *
-     * @param forMillis how long at most
+     * @param forMillis the longest duration
      */
     public record DowntimeStarted(
             String group, String member, String by, String reason, long wallMillis, long forMillis)
@@ -85,9 +85,9 @@ public final class FleetEntries {
     }
 
     /**
-     * Automatic action stops for the groups whose primary is in a site; set again it only changes reason and end.
+     * Automatic action stops for the groups whose primary is in a site. Pausing again only changes the reason and the end.
      *
-     * @param forMillis how long at most; 0 until somebody ends it
+     * @param forMillis the longest duration; 0 until an operator ends the pause
      */
     public record SitePaused(String site, String by, String reason, long wallMillis, long forMillis)
             implements Entry.AtAnyEpoch {
@@ -166,7 +166,7 @@ public final class FleetEntries {
         }
     }
 
-    /** A person knows of the group's failovers: the next one needn't wait because of them. */
+    /** An operator has acknowledged the group's failovers: the next failover needn't wait because of them. */
     public record FailoversAcknowledged(String group, String by, String reason, long wallMillis)
             implements Entry.AtAnyEpoch {
         @Override
@@ -182,11 +182,11 @@ public final class FleetEntries {
     }
 
     /**
-     * A person has changed who votes among the masters. The members themselves are the Raft log's own matter: this puts who
-     * asked, and why, on record.
+     * An operator has changed which masters vote. The membership itself is the Raft log's own matter; this entry records who asked, and
+     * why.
      *
-     * @param master its name and Raft address, or the address alone where the leader's settings don't name it
-     * @param problem why it stays; empty but with {@link MasterChange#STAYS}
+     * @param master the master's name and Raft address, or the address alone if the leader's settings don't name it
+     * @param problem the reason why the master stays; empty except with {@link MasterChange#STAYS}
      */
     public record MasterChanged(
             String master, MasterChange change, String problem, String by, String reason, long wallMillis)
@@ -201,12 +201,12 @@ public final class FleetEntries {
     }
 
     /**
-     * A hook has been run. Of no group, so that it never comes between a group and a decision about it.
+     * A hook has been run. The entry belongs to no group, so that it never comes between a group and a decision about it.
      *
      * @param name the group
-     * @param epoch of the switch
-     * @param text how it ended
-     * @param details which hook, for which entry, and what it said
+     * @param epoch the epoch of the switch
+     * @param text how the hook ended
+     * @param details the hook, the entry that it ran for, and its output
      */
     public record HookRan(String name, long epoch, String text, SortedMap<String, String> details, long wallMillis)
             implements Entry.AtAnyEpoch {

@@ -5,12 +5,12 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * An adopted group that a person has had forgotten. Agents' disks and DNS servers may still know its epochs, so that a group that is
- * adopted under its name later goes on from there. Immutable.
+ * An adopted group that was forgotten on an operator's order. Agents' disks and DNS servers may still know its epochs, so a later
+ * group of the same name goes on from there. Immutable.
  *
- * @param epoch that of the forgetting: newer than all that the group had
- * @param classes the names of its traffic classes, which are to go from the DNS with its own
- * @param namesGone no DNS server shows any of its names any more
+ * @param epoch the epoch at which the group was forgotten: newer than all that the group had
+ * @param classes the names of its traffic classes, which are to go from the DNS with the group's own names
+ * @param namesGone whether all of its names have left every DNS server
  */
 public record FormerGroup(long epoch, SortedSet<String> classes, boolean namesGone) {
     /** Copies the names. */
@@ -18,7 +18,7 @@ public record FormerGroup(long epoch, SortedSet<String> classes, boolean namesGo
         classes = Collections.unmodifiableSortedSet(new TreeSet<>(classes));
     }
 
-    /** Its names are still to go from the DNS, and this is one of them. */
+    /** True if the group's names are still to go from the DNS, and this class name is one of them. */
     boolean holds(String className) {
         return !namesGone && classes.contains(className);
     }

@@ -15,33 +15,33 @@ import org.jspecify.annotations.Nullable;
 /**
  * One replicated database as the log has it. Immutable.
  *
- * @param name the group
- * @param engine for people only
- * @param positionKind how its positions compare
- * @param policy what it promises
- * @param epoch its fencing number; never falls
- * @param primary the member that takes writes, or is to; during {@link Phase.Sealing} and {@link Phase.Draining} the one
- *     that is being replaced
- * @param primaryInstance the server process that may open under this epoch; where it was restarted since, it stays fenced
- * @param acknowledgers a lower bound of how many acknowledgements each commit of the primary has waited for; 0 where
- *     that isn't known. With it stands or falls every proof that nothing is lost
- * @param floor every candidate of a lossless group must hold this: what the last one had when it was chosen. Without it
- *     a write that only that one had would be lost if it died before it passed it on
+ * @param name the group's name
+ * @param engine the engine's name, for people only
+ * @param positionKind how the group's positions compare
+ * @param policy the group's guarantees
+ * @param epoch the group's fencing number; never falls
+ * @param primary the member that takes writes, or is to; during {@link Phase.Sealing} and {@link Phase.Draining} the member that is
+ *     being replaced
+ * @param primaryInstance the server process that may open under this epoch; a server that was restarted since stays fenced
+ * @param acknowledgers a lower bound of how many acknowledgements each commit of the primary has waited for; 0 if that isn't known.
+ *     Every proof that nothing is lost relies on this number
+ * @param floor the position that every candidate of a lossless group must hold: the last candidate's position when it was chosen.
+ *     Otherwise a write that only the last candidate had would be lost if it died before passing the write on
  * @param phase where the group is between two steady states
- * @param members by name
- * @param peers the members whose agents must all permit it when the primary goes on without masters: its agent has no list that
- *     lacks one of them, so that one that refuses is enough. Empty until its agent has said that it has a list; without one it
- *     can't go on
- * @param pause of this group; null where none
- * @param downtimes the members under maintenance, by name, with who said so and until when; never the primary
- * @param streak the failovers that it made by itself in a row
- * @param classes the traffic classes by their names, which no other group's have
- * @param serving which members clients may be sent to
+ * @param members the members, by name
+ * @param peers the members whose agents must all extend the lease when the primary goes on without masters. Every list that the
+ *     primary's agent has contains them all, so one refusal is enough. Empty until that agent has confirmed a list; without a list
+ *     the primary can't go on
+ * @param pause the pause of this group; null if there is none
+ * @param downtimes the members under maintenance, by name, with the operator and the end time; never the primary
+ * @param streak the group's automatic failovers in a row
+ * @param classes the traffic classes by their names, which no other group's classes have
+ * @param serving the members that clients may be sent to
  * @param publishedEpoch the newest epoch whose DNS records were read back from every server
- * @param orders what people have ordered that lasts
- * @param lineage from whom its history can have come
- * @param switches those for which a hook may still have to be run
- * @param past what it must not forget of what people have taken away
+ * @param orders the operators' lasting orders
+ * @param lineage the servers from which the group's history can have come
+ * @param switches the switches for which a hook may still have to be run
+ * @param past the facts that the group must remember about operators' removals
  */
 public record Group(
         String name,
@@ -75,22 +75,22 @@ public record Group(
         classes = Collections.unmodifiableSortedMap(new TreeMap<>(classes));
     }
 
-    /** What it promises of acknowledged writes. */
+    /** The group's guarantee for acknowledged writes. */
     public Durability durability() {
         return policy.durability();
     }
 
-    /** It is proved by acknowledgements that nothing is lost, and not by a stream that was applied to its end. */
+    /** True if acknowledgements prove that nothing is lost, rather than a stream that was applied to its end. */
     public boolean losslessByAcknowledgements() {
         return durability() == Durability.LOSSLESS && !positionKind.streamed();
     }
 
-    /** Clients hear of no write of the primary's before replicas have it. */
+    /** True if the primary confirms no write to a client before replicas have it. */
     public boolean commitsWait() {
         return acknowledgers > 0 && positionKind.acknowledgersLimit() > 0;
     }
 
-    /** Nobody has been given a permission to write yet. */
+    /** True if no member has been given a lease yet. */
     public boolean justAdopted() {
         return atFirstEpoch() && phase instanceof Phase.Promoting;
     }
@@ -109,7 +109,7 @@ public record Group(
         return member;
     }
 
-    /** The members to which a traffic class is pinned: other clients are kept from them. */
+    /** The members to which a traffic class is pinned. Other clients are kept away from these members. */
     public SortedSet<String> pinned() {
         TreeSet<String> names = new TreeSet<>();
         classes.values().forEach(trafficClass -> names.addAll(trafficClass.pins()));
@@ -128,7 +128,7 @@ public record Group(
         return followers;
     }
 
-    /** The members that the read name leads to: those that are well and to which no class is pinned; the primary where there is none. */
+    /** The members that the read name leads to: the replicas that are well and have no class pinned, or else the primary. */
     public SortedSet<String> readers() {
         SortedSet<String> readers = wellReplicas();
         return readers.isEmpty() ? new TreeSet<>(List.of(primary)) : readers;
@@ -146,30 +146,30 @@ public record Group(
         return replicas;
     }
 
-    /** A person has taken it out of service. */
+    /** True if an operator has taken the member out of service. */
     public boolean outOfService(String member) {
         return orders.fenced().containsKey(member);
     }
 
-    /** What is said of a member, after its name, that lacks what the primary can't hand out any more. */
+    /** The text that follows the name of a member that lacks transactions which the primary can't hand out any more. */
     public String mustBeRebuilt(String member) {
         return "lacks transactions that " + primary + " has purged: hactl rebuild " + name + " " + member
                 + " --reason ...";
     }
 
-    /** Where a member serves clients: its own address, or those of a cluster's nodes. */
+    /** The hosts at which a member serves clients: its own address, or the addresses of a cluster's nodes. */
     public SortedSet<String> hostsOf(String member) {
         return serving.hosts()
                 .getOrDefault(
                         member, new TreeSet<>(List.of(member(member).address().host())));
     }
 
-    /** The epoch that its names belong to: while nobody is chosen yet they lead where they led before the switch. */
+    /** The epoch that the group's names belong to. Until a candidate is chosen, the names lead where they led before the switch. */
     public long namesEpoch() {
         return phase instanceof Phase.Sealing || phase instanceof Phase.Draining ? epoch - 1 : epoch;
     }
 
-    /** Whatever its names follow from is the same. */
+    /** True if both groups agree in everything that their DNS names follow from. */
     boolean namedAs(Group other) {
         return primary.equals(other.primary)
                 && namesEpoch() == other.namesEpoch()
@@ -179,17 +179,17 @@ public record Group(
     }
 
     /**
-     * How many of the followers must be cut off before the old primary can't collect its acknowledgements any more and
-     * every acknowledged write is known to one of them: R - W + 1.
+     * The number of followers that must be cut off: R - W + 1. Then the old primary can't collect its acknowledgements any more, and
+     * every acknowledged write is known to one of those followers.
      */
     public int sealsNeeded() {
         return followers().size() - acknowledgers + 1;
     }
 
     /**
-     * How many acknowledgements the primary should wait for: half of the followers, so that both one lost follower and
-     * one lost primary can be borne; at least one, and no more than the engine can. An engine that doesn't wait refuses writes
-     * while less than one replica is attached, where losses are bounded.
+     * The number of acknowledgements that the primary should wait for. It is half of the followers, so that both one lost follower and
+     * one lost primary can be borne. It is at least one, and no more than the engine supports. If losses are bounded, an engine that
+     * doesn't wait refuses writes while no replica is attached.
      */
     public int acknowledgersWanted() {
         if (positionKind.acknowledgersLimit() == 0) {
@@ -202,12 +202,18 @@ public record Group(
                 1, Math.min(positionKind.acknowledgersLimit(), (followers().size() + 1) / 2));
     }
 
-    /** How many of them a new primary waits for from the start: where none waits, refusing writes at first would spare nothing. */
+    /**
+     * The number of acknowledgements that a new primary waits for from the start. If the engine doesn't wait, refusing writes at first
+     * would spare nothing.
+     */
     public int acknowledgersAtFirst() {
         return positionKind.acknowledgersLimit() == 0 ? 0 : acknowledgersWanted();
     }
 
-    /** Whom a primary would have to ask, were it asked for now: whoever may be promoted by itself, in the order of names. */
+    /**
+     * The peers that a primary would have to ask, if they were chosen now: all followers that may be promoted automatically, in name
+     * order.
+     */
     public SortedSet<String> peersWanted() {
         TreeSet<String> names = new TreeSet<>();
         for (Member follower : followers()) {
@@ -218,7 +224,7 @@ public record Group(
         return names;
     }
 
-    /** The epoch of the switch that is under way or was the last; of one that is being prepared, the one that it will have. */
+    /** The epoch of the current or last switch. For a switch that is being prepared, the epoch that it will have. */
     public long nextEpoch() {
         return phase instanceof Phase.Preparing || phase instanceof Phase.Drilling ? epoch + 1 : epoch;
     }
@@ -260,10 +266,10 @@ public record Group(
     }
 
     /**
-     * Without a member, and whatever was said of it. It stays among those whom the primary's agent must ask for a permission until that
-     * one is known to ask others.
+     * The group without a member, and without all records about that member. The member stays among the peers that the primary's agent
+     * must ask for a lease, until that agent is known to ask others.
      *
-     * @param newFloor every later candidate of a lossless group must hold this
+     * @param newFloor the position that every later candidate of a lossless group must hold
      */
     Group withoutMember(String name, String newFloor) {
         TreeMap<String, Member> left = new TreeMap<>(members);
@@ -278,7 +284,7 @@ public record Group(
         });
     }
 
-    /** Nobody has been promoted since it was adopted: its primary may have been open before. */
+    /** True if no member has been promoted since the group was adopted. Its primary may have been open before the adoption. */
     public boolean atFirstEpoch() {
         return epoch == past.firstEpoch();
     }
@@ -301,7 +307,7 @@ public record Group(
         return left;
     }
 
-    /** With a member under maintenance; with null under none any more. */
+    /** The group with a member under maintenance; a null downtime ends the maintenance. */
     Group withDowntime(String member, @Nullable Pause downtime) {
         SortedMap<String, Pause> changed = without(member);
         if (downtime != null) {
@@ -349,14 +355,15 @@ public record Group(
         });
     }
 
-    /** What of a member's history clients can have been promised. */
+    /** The part of a member's history that can have been promised to clients. */
     public Position promised(Position held) {
         return lineage.known() ? held.promisedBy(lineage.writers(), positionKind.parse(floor)) : held;
     }
 
     /**
-     * What of a member's history can have been acknowledged, where the group is {@link #losslessByAcknowledgements}. Each choice proved that
-     * {@link #floor} has what earlier primaries acknowledged, or a person accepted the loss. So only the newest one's writes count beyond it.
+     * The part of a member's history that can have been acknowledged, if the group is {@link #losslessByAcknowledgements}. Each choice
+     * proved that {@link #floor} has what earlier primaries acknowledged, or an operator accepted the loss. So only the newest primary's
+     * writes count beyond the floor.
      */
     public Position acknowledged(Position held) {
         return lineage.known() ? held.promisedBy(lineage.newestWriter(), positionKind.parse(floor)) : held;
@@ -372,7 +379,7 @@ public record Group(
         return draft.group();
     }
 
-    /** What may change of a group, so that a change names only what it is about. */
+    /** The changeable fields of a group, so that a change names only the fields that it is about. */
     private static final class Draft {
         private final Group before;
         private Policy policy;

@@ -3,8 +3,8 @@ package org.haarbiter.master.core.state;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What must hold of the state after every entry, whatever the entries were: checked by every master after each apply, and
- * by the simulator. Cheap: it looks at one group.
+ * The conditions that the state must meet after every entry, whatever the entries were. Every master checks them after each apply,
+ * and so does the simulator. The check is cheap: it looks at one group.
  */
 public final class Invariants {
     private Invariants() {}

@@ -8,18 +8,18 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * From whom a group's history can have come. A transaction that nobody can have been promised needn't be held by the next primary, and
- * the member that took writes last is a candidate until another has taken some.
+ * The servers from which a group's history can have come. The next primary needn't hold a transaction that can't have been promised
+ * to any client. The member that took writes last is a candidate until another member has taken writes.
  *
- * @param writers the lasting identities of the servers that may have taken writes since the group was last known to be open, in their order.
- *     Where one is empty it isn't known, and every transaction counts as promised
- * @param opened the member that was last known to take writes; empty where it isn't known
- * @param parted the members that a switch left behind: their history may have parted from the group's. Of other members that are away it
- *     hasn't
+ * @param writers the lasting identities of the servers that may have taken writes since the group was last known to be open, in
+ *     their order. An empty identity means an unknown server; then every transaction counts as promised
+ * @param opened the member that was last known to take writes; empty if it isn't known
+ * @param parted the members that a switch left behind: their history may have parted from the group's. The history of other members
+ *     that are away hasn't parted
  */
 public record Lineage(List<String> writers, String opened, SortedSet<String> parted) {
 
-    /** Of a group that was adopted by a master of the version before. */
+    /** The lineage of a group that was adopted by a master of the previous version. */
     public static final Lineage UNKNOWN = new Lineage(List.of(""), "", Collections.emptySortedSet());
 
     /** Copies the collections. */
@@ -28,7 +28,7 @@ public record Lineage(List<String> writers, String opened, SortedSet<String> par
         parted = Collections.unmodifiableSortedSet(new TreeSet<>(parted));
     }
 
-    /** Of a group that is adopted: what members that don't follow hold may have parted from it long ago. */
+    /** The lineage of a newly adopted group. The history of members that don't follow may have parted from the group's long ago. */
     static Lineage adopted(SortedMap<String, Member> members, String primary) {
         TreeSet<String> apart = new TreeSet<>();
         String writer = "";
@@ -42,7 +42,7 @@ public record Lineage(List<String> writers, String opened, SortedSet<String> par
         return new Lineage(List.of(writer), primary, apart);
     }
 
-    /** The newest writer is known to take writes: nobody else has since it was chosen. */
+    /** The lineage once the newest writer is known to take writes. No other server has taken any since that writer was chosen. */
     Lineage openedBy(String member) {
         return new Lineage(newestWriter(), member, parted);
     }
@@ -52,7 +52,7 @@ public record Lineage(List<String> writers, String opened, SortedSet<String> par
         return writers.subList(Math.max(0, writers.size() - 1), writers.size());
     }
 
-    /** Another server may take writes from here on. */
+    /** The lineage once another server may take writes. */
     Lineage chosen(String writer, SortedSet<String> left) {
         List<String> all = new ArrayList<>(writers);
         all.remove(writer);
@@ -66,7 +66,7 @@ public record Lineage(List<String> writers, String opened, SortedSet<String> par
         return new Lineage(writers, opened, others);
     }
 
-    /** It is known who wrote: what others wrote is nobody's promise. */
+    /** True if all writers are known. Transactions that other servers wrote were then promised to no client. */
     public boolean known() {
         return !writers.isEmpty() && !writers.contains("");
     }

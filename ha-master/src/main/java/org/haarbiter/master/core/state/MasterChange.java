@@ -1,18 +1,21 @@
 package org.haarbiter.master.core.state;
 
-/** What became of a master's vote, or of its part as leader. */
+/** A change of a master's vote, or of its role as leader. */
 public enum MasterChange {
-    /** It votes from here on. */
+    /** The master votes from now on. */
     ADDED("master-added", "is added"),
-    /** It votes no longer. */
+    /** The master no longer votes. */
     REMOVED("master-removed", "is removed"),
-    /** It leads and is to be removed: on record before, since afterwards it can't write to the log any more. */
+    /** The master leads and is to be removed. This is recorded beforehand, since afterwards the master can't write to the log any more. */
     LEAVES("master-leaves", "leads and is being removed"),
-    /** It was leaving, but the removal failed. */
+    /** The master was leaving, but the removal failed. */
     STAYS("master-stays", "stays a master, its removal failed"),
-    /** It is to lead from here on: on record before, since afterwards the leader of now can't write to the log any more. */
+    /**
+     * The master is to lead from now on. This is recorded beforehand, since afterwards the present leader can't write to the log any
+     * more.
+     */
     TAKES_OVER("leader-transfer", "is to take over the lead"),
-    /** It was to lead, but didn't get there. */
+    /** The master was to take over the lead, but didn't. */
     TAKES_NOT("leader-transfer-failed", "doesn't take over the lead");
 
     private final String kind;
@@ -23,12 +26,12 @@ public enum MasterChange {
         this.words = words;
     }
 
-    /** As the switch log names it. */
+    /** The change's name in the switch log. */
     public String kind() {
         return kind;
     }
 
-    /** What to say behind the master's name. */
+    /** The text that follows the master's name. */
     public String words() {
         return words;
     }

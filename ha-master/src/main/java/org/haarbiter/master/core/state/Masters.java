@@ -29,7 +29,7 @@ public record Masters(String self, SortedMap<String, String> sites) {
         return names;
     }
 
-    /** Whose word counts as that of another site: the masters of other sites; where there are none, all others. */
+    /** The masters whose testimony counts as that of another site: the masters of other sites, or all other masters if there are none. */
     public SortedSet<String> elsewhere() {
         String own = sites.getOrDefault(self, "");
         TreeSet<String> names = new TreeSet<>(others());

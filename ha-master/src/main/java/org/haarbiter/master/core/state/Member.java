@@ -7,13 +7,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * A member as the log has it.
  *
- * @param name unique in the group
+ * @param name the member's name, unique in the group
  * @param site the data centre
- * @param address where clients and replicas reach it
+ * @param address the address at which clients and replicas reach the member
  * @param serverId the server's lasting identity
- * @param electable settings allow an automatic promotion
- * @param standing towards the present primary
- * @param donor whose copy shall replace its data, until it follows again; null while nobody has asked for that
+ * @param electable whether the settings allow an automatic promotion
+ * @param standing the member's relation to the present primary
+ * @param donor the member whose copy shall replace this member's data, until it follows again; null while no rebuild is ordered
  */
 public record Member(
         String name,
@@ -24,7 +24,7 @@ public record Member(
         Standing standing,
         @Nullable String donor) {
 
-    /** As its agent says that it is. */
+    /** The member as its agent reports it. */
     public static Member of(Sighting s, Standing standing) {
         return new Member(s.member(), s.site(), s.address(), s.serverId(), s.electable(), standing, null);
     }

@@ -11,17 +11,17 @@ import java.util.TreeSet;
 import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** What is written when a group is adopted or forgotten, and when its members come, go and are rebuilt. */
+/** The entries that are written when a group is adopted or forgotten, and when its members come, go and are rebuilt. */
 public final class MemberEntries {
 
     /**
-     * A topology was unambiguous, or a person said which member is the primary.
+     * A group is adopted: its topology was unambiguous, or an operator named the primary.
      *
      * @param instance the primary's server process
-     * @param acknowledgers how many acknowledgements its commits are known to have waited for
-     * @param floor what the primary held: how its commits were acknowledged before isn't known, so every later candidate of a
-     *     lossless group must hold that
-     * @param acceptDataLoss a person accepts that what other members hold may be lost
+     * @param acknowledgers how many acknowledgements the primary's commits are known to have waited for
+     * @param floor the position that the primary held. It isn't known how earlier commits were acknowledged, so every later candidate of
+     *     a lossless group must hold this position
+     * @param acceptDataLoss whether an operator accepts that data on other members may be lost
      */
     public record GroupAdopted(
             String group,
@@ -100,10 +100,10 @@ public final class MemberEntries {
     }
 
     /**
-     * A person has announced a group whose agents haven't all reported: it is adopted by itself once they have, with this policy.
-     * Announced again it is expected as said last; an adopted one isn't expected any more.
+     * An operator has announced a group whose agents haven't all reported. The group is adopted automatically once they have, with this
+     * policy. A new announcement replaces the previous one; an adopted group isn't expected any more.
      *
-     * @param expected the group, and what it is promised
+     * @param expected the group and its policy
      */
     public record GroupExpected(Expected expected) implements Entry.AtAnyEpoch {
         @Override
@@ -137,9 +137,9 @@ public final class MemberEntries {
     }
 
     /**
-     * A person expects the group no more, so that what its agents report is enough again; or an adopted one is gone for good.
+     * An operator no longer expects the group, so that its agents' reports are enough again. Or an adopted group is gone for good.
      *
-     * @param epoch the adopted group's; 0 for one that is only expected
+     * @param epoch the adopted group's epoch; 0 for a group that is only expected
      */
     public record GroupForgotten(String group, long epoch, String by, String reason, long wallMillis)
             implements Entry.AtAnyEpoch {
@@ -169,7 +169,7 @@ public final class MemberEntries {
         }
     }
 
-    /** A new member, or one that was away, follows the primary from here on and may acknowledge. */
+    /** A new member, or a member that was away, follows the primary from now on and may acknowledge. */
     public record MemberJoined(String group, long epoch, Member member, String evidence, long wallMillis)
             implements Entry.AtEpoch {
         @Override
@@ -216,9 +216,9 @@ public final class MemberEntries {
     }
 
     /**
-     * A person has removed a member for good: it counts no more, and nothing is expected of it.
+     * An operator has removed a member for good: the member counts no more, and nothing is expected of it.
      *
-     * @param floor what every later candidate must hold: all that the member can have acknowledged is part of it
+     * @param floor the position that every later candidate must hold; it contains all that the member can have acknowledged
      */
     public record MemberRemoved(
             String group, long epoch, String member, String floor, String by, String reason, long wallMillis)
@@ -248,7 +248,7 @@ public final class MemberEntries {
     /**
      * All data of a member that is away is to be replaced by a copy of the donor's.
      *
-     * @param stranger what was heard of a server that never was a member, and becomes one by this; null of members
+     * @param stranger the reported details of a server that never was a member, and becomes one by this entry; null for existing members
      */
     public record RebuildStarted(
             String group,
@@ -292,7 +292,10 @@ public final class MemberEntries {
         }
     }
 
-    /** A person has taken a replica out of service: it is fenced, and counts no more once it is proved that nothing is lost by that. */
+    /**
+     * An operator has taken a replica out of service. The replica is fenced, and stops counting once it is proved that this loses
+     * nothing.
+     */
     public record MemberFenced(String group, long epoch, String member, String by, String reason, long wallMillis)
             implements Entry.AtEpoch {
         @Override

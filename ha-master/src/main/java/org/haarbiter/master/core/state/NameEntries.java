@@ -10,7 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** What is written about DNS names, and where they lead. */
+/** The log entries about DNS names, and where the names lead. */
 public final class NameEntries {
 
     /** Every authoritative server was read back with the names of this epoch. */
@@ -41,9 +41,9 @@ public final class NameEntries {
     }
 
     /**
-     * A person has said where a class of the group's clients is to be sent, or that there is no such class any more.
+     * An operator has set where a traffic class of the group's clients is sent, or has removed the class.
      *
-     * @param name the class, and its name in the DNS
+     * @param name the name of the class, which is also its name in the DNS
      */
     public record ClassSet(
             String group, String name, TrafficClass trafficClass, String by, String reason, long wallMillis)
@@ -97,10 +97,10 @@ public final class NameEntries {
     }
 
     /**
-     * Which members clients may be sent to has changed. Of many groups at once, so that it never comes between a group and a decision
-     * about it; based on no epoch, since it tells of members, whoever is primary.
+     * The members that clients may be sent to have changed. One entry covers many groups, so that it never comes between a group and
+     * a decision about it. The entry is based on no epoch, since it describes members, whichever of them is primary.
      *
-     * @param changes by group
+     * @param changes the new serving members, by group
      */
     public record ServingChanged(SortedMap<String, Serving> changes, long wallMillis) implements Entry.AtAnyEpoch {
         /** Copies the changes. */
@@ -140,7 +140,7 @@ public final class NameEntries {
         }
     }
 
-    /** A person has put records into the zone; without values: has taken them out. */
+    /** An operator has put records into the zone, or has removed them if they have no values. */
     public record RecordsSet(RecordsByHand records, String by, String reason, long wallMillis)
             implements Entry.AtAnyEpoch {
         @Override
@@ -164,9 +164,9 @@ public final class NameEntries {
     }
 
     /**
-     * A person has said what endpoints a name leads to. What is known of endpoints that it had before is kept.
+     * An operator has set the endpoints that a name leads to. Endpoints that the group had before keep their known state.
      *
-     * @param wanted what a person can set of it; whatever else it holds is not looked at
+     * @param wanted the group of endpoints; only the parts that an operator can set are read
      */
     public record EndpointGroupSet(EndpointGroup wanted, String by, String reason, long wallMillis)
             implements Entry.AtAnyEpoch {
@@ -214,9 +214,9 @@ public final class NameEntries {
     }
 
     /**
-     * The names of groups of endpoints that were removed are in no DNS server any more.
+     * No DNS server shows the names of these removed groups of endpoints any more.
      *
-     * @param removed by name, the log index of the entry that removed it; of a later one this says nothing
+     * @param removed by name, the log index of the entry that removed the group; a later removal isn't affected
      */
     public record EndpointNamesGone(SortedMap<String, Long> removed, long wallMillis) implements Entry.AtAnyEpoch {
         /** Copies the names. */
@@ -249,9 +249,9 @@ public final class NameEntries {
     }
 
     /**
-     * The names of groups of databases that were forgotten are in no DNS server any more.
+     * No DNS server shows the names of these forgotten groups of databases any more.
      *
-     * @param epochs by group, that of the forgetting; of a later one this says nothing
+     * @param epochs by group, the epoch at which it was forgotten; a group that was forgotten again later isn't affected
      */
     public record GroupNamesGone(SortedMap<String, Long> epochs, long wallMillis) implements Entry.AtAnyEpoch {
         /** Copies the epochs. */
@@ -285,18 +285,18 @@ public final class NameEntries {
     }
 
     /**
-     * What a quorum of masters finds of endpoints has changed. Of many groups at once, so that it never comes between a group of
-     * databases and a decision about it.
+     * The judgement of endpoints by a quorum of masters has changed. One entry covers many groups, so that it never comes between a
+     * group of databases and a decision about it.
      *
-     * @param judgements by group of endpoints and endpoint
+     * @param judgements the judgements, by group of endpoints and endpoint
      */
     public record EndpointsJudged(SortedMap<String, OfEndpointGroup> judgements, long wallMillis)
             implements Entry.AtAnyEpoch {
         /**
-         * Of one group.
+         * The judgements for one group of endpoints.
          *
-         * @param setIndex of the group that was checked; of another this says nothing
-         * @param found by endpoint
+         * @param setIndex the setIndex of the group as it was checked; the judgements don't apply to a group with another setIndex
+         * @param found the judgements, by endpoint
          */
         public record OfEndpointGroup(long setIndex, SortedMap<String, EndpointGroup.Judgement> found) {
             /** Copies the findings. */
@@ -345,9 +345,9 @@ public final class NameEntries {
     }
 
     /**
-     * A person has ordered where clients of a group of endpoints are sent.
+     * An operator has ordered where clients of a group of endpoints are sent.
      *
-     * @param order null where an earlier one has ended
+     * @param order the order; null if an earlier order has ended
      */
     public record EndpointOrdered(
             String name,

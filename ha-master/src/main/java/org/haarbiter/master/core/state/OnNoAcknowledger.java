@@ -3,12 +3,12 @@ package org.haarbiter.master.core.state;
 /** What becomes of a lossless group's writes when nobody is left to acknowledge them. */
 public enum OnNoAcknowledger {
     /**
-     * They wait until a replica is back, as long as one may come back by itself. Where each is there, and the primary refuses the account that it
-     * logs in with, they go on as with {@link #DEGRADE}: that waits for a person.
+     * Writes wait until a replica is back, as long as a replica may come back by itself. If every replica is there but the primary
+     * refuses its account, writes go on as with {@link #DEGRADE}. Only an operator can mend such a refusal.
      */
     WAIT,
-    /** They go on without acknowledgement; the log says so first, and from then on no automatic switch until a replica is back. */
+    /** Writes go on without acknowledgement. The log records that first; from then on no switch is automatic until a replica is back. */
     DEGRADE,
-    /** They wait until a replica is back, whatever keeps it away. */
+    /** Writes wait until a replica is back, whatever keeps it away. */
     BLOCK
 }

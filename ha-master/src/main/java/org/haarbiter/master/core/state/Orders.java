@@ -7,14 +7,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What people have ordered of a group's members that lasts, or is yet to come. Immutable.
+ * The operators' orders for a group's members that still stand, or are yet to be carried out. Immutable.
  *
- * @param fenced by member: whoever is in it is out of service
- * @param switchover the planned switch that is to come; null for none
+ * @param fenced the members that are out of service, each with its order
+ * @param switchover the scheduled planned switch; null for none
  */
 public record Orders(
         SortedMap<String, Fenced> fenced, @Nullable Scheduled switchover) {
-    /** Nothing. */
+    /** No orders. */
     public static final Orders NONE = new Orders(new TreeMap<>(), null);
 
     /** Copies the members. */
@@ -22,7 +22,7 @@ public record Orders(
         fenced = Collections.unmodifiableSortedMap(new TreeMap<>(fenced));
     }
 
-    /** Who has taken a member out of service, why, and when by the leader's wall clock. */
+    /** An order that takes a member out of service: who gave it, why, and when by the leader's wall clock. */
     public record Fenced(String by, String reason, long wallMillis) {
         public String words() {
             return "taken out of service by " + by + ": " + reason;
@@ -30,16 +30,16 @@ public record Orders(
     }
 
     /**
-     * A planned switch that is to come.
+     * A planned switch that is scheduled for later.
      *
-     * @param to who is to take over; null for the best
-     * @param atWallMillis when, by the wall clock of whoever leads then
+     * @param to the member that is to take over; null for the best candidate
+     * @param atWallMillis the time of the switch, by the wall clock of the master that leads then
      */
     public record Scheduled(@Nullable String to, long atWallMillis, String by, String reason) {
-        /** It can't be made for so long after its time: then it is given up, since nobody expects it any more. */
+        /** How long after its time a scheduled switch may still be made. Then it is given up, since nobody expects it any more. */
         public static final long PATIENCE_MILLIS = 600_000;
 
-        /** The furthest ahead that one may lie. */
+        /** How far ahead a switch may be scheduled at most. */
         public static final long FURTHEST_MILLIS = 366 * 86_400_000L;
 
         public String words() {

@@ -5,15 +5,15 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * What a group must not forget of its adoption, and of what people have taken away. Immutable.
+ * The facts that a group must keep about its adoption, and about the members that operators have removed. Immutable.
  *
- * @param firstEpoch the one at which it was adopted: more than 1 where a group of its name was forgotten before
- * @param removed members that were removed: one that comes back is fenced and sealed before it joins, as if it had been away
- * @param permitted some member has taken writes by a permission since the adoption. Before that the primary may take them without one, and
- *     goes on when it isn't heard
+ * @param firstEpoch the epoch at which the group was adopted: more than 1 if a group of the same name was forgotten before
+ * @param removed the removed members. A member that comes back is fenced and sealed before it joins, as if it had been away
+ * @param permitted true if some member has taken writes under a lease since the adoption. Before that the primary may take
+ *     writes without a lease, and goes on when it isn't heard
  */
 public record Past(long firstEpoch, SortedSet<String> removed, boolean permitted) {
-    /** Nothing was taken away. */
+    /** The past of a group from which no member was removed. */
     public static final Past NONE = new Past(1, new TreeSet<>(), true);
 
     /** Copies the names. */

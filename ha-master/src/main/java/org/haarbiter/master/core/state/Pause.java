@@ -3,16 +3,16 @@ package org.haarbiter.master.core.state;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Nothing automatic happens while it stands; a person's commands still do.
+ * A pause of all automatic actions. An operator's commands still work during it.
  *
- * @param by who set it
- * @param reason why
- * @param wallMillis when
- * @param untilMillis when it ends by itself, by the leader's wall clock; 0 where a person must end it
+ * @param by who set the pause
+ * @param reason why it was set
+ * @param wallMillis when it was set
+ * @param untilMillis when it ends by itself, by the leader's wall clock; 0 if an operator must end it
  */
 public record Pause(String by, String reason, long wallMillis, long untilMillis) {
 
-    /** A pause lasts so long at most, unless a person is to end it: a year. */
+    /** The longest pause that ends by itself: a year. A pause that an operator is to end has no limit. */
     public static final long LONGEST_MILLIS = 366L * 86_400_000;
 
     /** Why a pause can't last so long; null where it can. */
@@ -22,12 +22,12 @@ public record Pause(String by, String reason, long wallMillis, long untilMillis)
                 : null;
     }
 
-    /** It ends by itself, and should have by then. */
+    /** True if the pause ends by itself, and its end has come by the given time. */
     public boolean over(long nowMillis) {
         return untilMillis > 0 && nowMillis >= untilMillis;
     }
 
-    /** Why it has ended by itself; null where it hasn't. */
+    /** The reason why the pause has ended by itself; null if it hasn't. */
     public static @Nullable String overBecause(@Nullable Pause pause, long nowMillis) {
         return pause == null || !pause.over(nowMillis)
                 ? null

@@ -2,15 +2,15 @@ package org.haarbiter.master.core.state;
 
 import org.jspecify.annotations.Nullable;
 
-/** Where a group is between two steady states. Each phase is in the log before its effect is asked for. */
+/** The phase of a group between two steady states. Each phase is in the log before its effect is asked for. */
 public sealed interface Phase {
 
     /** No switch is under way. */
     record Steady() implements Phase {}
 
     /**
-     * A drill: the primary's server is to be killed. But for that everything is as in {@link Steady}: the rules that replace a lost
-     * primary are what is to be proved.
+     * A drill: the primary's server is to be killed. Everything else is as in {@link Steady}, since the drill is to prove the rules
+     * that replace a lost primary.
      */
     record Drilling() implements Phase {}
 
@@ -24,13 +24,13 @@ public sealed interface Phase {
     record Sealing(Trigger trigger, @Nullable String target, boolean acceptDataLoss) implements Phase {}
 
     /**
-     * A planned switch is being prepared, while the primary writes on: the candidate catches up, and another replica already
-     * follows it, so that the first commits there don't wait for one.
+     * A planned switch is being prepared, while the primary still takes writes. The candidate catches up, and another replica
+     * already follows it, so that the candidate's first commits don't wait for a replica.
      *
      * @param candidate the only member that may be chosen
-     * @param vanguard the replica that goes over to the candidate; null where the primary can't spare one
-     * @param by who asked for it
-     * @param reason why
+     * @param vanguard the replica that goes over to the candidate; null if the primary can't spare a replica
+     * @param by who asked for the switch
+     * @param reason why the switch was asked for
      */
     record Preparing(String candidate, @Nullable String vanguard, String by, String reason) implements Phase {}
 

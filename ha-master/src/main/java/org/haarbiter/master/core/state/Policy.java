@@ -5,17 +5,17 @@ import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a group promises, and what it gives up first.
+ * A group's policy: what the group promises, and what it gives up first.
  *
- * @param durability of acknowledged writes
- * @param maxLagMillis with {@link Durability#BOUNDED}: a candidate may lack what was written in this time before the primary
- *     was last heard of, in ms; 0 for any
- * @param maxLagTransactions with {@link Durability#BOUNDED}: a candidate may lack so many transactions (of Redis bytes of its
- *     replication stream) that the primary was heard to have; 0 for any
- * @param onNoAcknowledger whether writes wait when nobody is left to acknowledge them, as those of {@link Durability#LOSSLESS}
- *     groups must be; of Redis with {@link Durability#BOUNDED}: whether they are refused when no replica is attached
- * @param priority which groups switch first when many must: 1 before all others to 9 after them
- * @param drills what may be done to it to prove that it can switch
+ * @param durability the durability of acknowledged writes
+ * @param maxLagMillis with {@link Durability#BOUNDED}: a candidate may lack the writes of this many ms before the primary was
+ *     last heard; 0 for no limit
+ * @param maxLagTransactions with {@link Durability#BOUNDED}: how many transactions a candidate may lack of those that the
+ *     primary was heard to have. For Redis, bytes of the replication stream. 0 for no limit
+ * @param onNoAcknowledger whether writes wait when no replica is left to acknowledge them, which {@link Durability#LOSSLESS}
+ *     groups require. For Redis with {@link Durability#BOUNDED}: whether writes are refused when no replica is attached
+ * @param priority the order in which groups switch when many must: from 1 (first) to 9 (last)
+ * @param drills what may be done to the group to prove that it can switch
  */
 public record Policy(
         Durability durability,
@@ -25,19 +25,19 @@ public record Policy(
         int priority,
         Drills drills) {
 
-    /** Of a group of which nobody has said how important it is. */
+    /** The priority of a group for which nobody has set one. */
     public static final int USUAL_PRIORITY = 5;
 
     private static final int LEAST_PRIORITY = 9;
 
-    /** Loses nothing, and waits. */
+    /** The policy that loses no writes, and waits instead. */
     public static final Policy LOSSLESS = new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, USUAL_PRIORITY);
 
-    /** Loses the newest writes rather than wait. */
+    /** The policy that loses the newest writes rather than wait. */
     public static final Policy AVAILABLE =
             new Policy(Durability.AVAILABLE, 0, 0, OnNoAcknowledger.WAIT, USUAL_PRIORITY);
 
-    /** Of a group on which nobody is to drill. */
+    /** Creates a policy that allows no drills. */
     public Policy(
             Durability durability,
             long maxLagMillis,
@@ -47,7 +47,7 @@ public record Policy(
         this(durability, maxLagMillis, maxLagTransactions, onNoAcknowledger, priority, Drills.NONE);
     }
 
-    /** Why a group can't be promised this; null where it can. */
+    /** The reason why these values are no valid policy; null if they are valid. */
     public static @Nullable String problem(
             Durability durability, long maxLagMillis, long maxLagTransactions, long priority) {
         if (priority < 1 || priority > LEAST_PRIORITY) {
@@ -70,12 +70,12 @@ public record Policy(
         }
     }
 
-    /** The same with another limit of a candidate's lag in time. */
+    /** A copy of this policy with another time limit for a candidate's lag. */
     public Policy withMaxLagMillis(long millis) {
         return new Policy(durability, millis, maxLagTransactions, onNoAcknowledger, priority, drills);
     }
 
-    /** For people: the durability with its limits. */
+    /** The durability with its limits, as text for operators. */
     public String words(PositionKind kind) {
         return promise(kind)
                 + (priority == USUAL_PRIORITY ? "" : ", priority " + priority)

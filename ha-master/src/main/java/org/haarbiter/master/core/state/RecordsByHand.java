@@ -5,17 +5,17 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records of one name and type that a person has put into the arbiter's zone, beside those that follow from the groups. Immutable.
+ * Records of one name and type that an operator has put into the arbiter's zone, beside the groups' own records. Immutable.
  *
- * @param name relative to the zone
+ * @param name the records' name, relative to the zone
  * @param type {@code A}, {@code AAAA}, {@code CNAME}, {@code SRV} or {@code TXT}
- * @param region for whose clients they are; empty for those of every region that has none of its own
- * @param ttlSeconds for how long resolvers may keep them, 0 or more
- * @param values what they hold, in the form of a zone file; empty where there are none any more
+ * @param region the region whose clients get these records; empty for every region that has no records of its own
+ * @param ttlSeconds how long resolvers may keep the records, 0 or more
+ * @param values the records' data, in the form of a zone file; empty if the records are removed
  */
 public record RecordsByHand(String name, String type, String region, int ttlSeconds, List<String> values) {
 
-    /** So many names and types at most are kept in the log. */
+    /** The maximum number of names and types that the log keeps. */
     public static final int MOST = 10_000;
 
     private static final String CNAME = "CNAME";
@@ -25,12 +25,12 @@ public record RecordsByHand(String name, String type, String region, int ttlSeco
         values = List.copyOf(values);
     }
 
-    /** What distinguishes them from others. */
+    /** The key that distinguishes these records from others: name, type and region. */
     public String key() {
         return name + " " + type + (region.isEmpty() ? "" : " " + region);
     }
 
-    /** Why they can't stand beside those that are there; null where they can. */
+    /** The reason why these records can't stand beside the present records; null if they can. */
     @Nullable
     public String problemBeside(SortedMap<String, RecordsByHand> present) {
         if (values.isEmpty()) {
@@ -53,7 +53,7 @@ public record RecordsByHand(String name, String type, String region, int ttlSeco
         return null;
     }
 
-    /** For people. */
+    /** The records as text for operators. */
     public String words() {
         return key() + " " + ttlSeconds + " s: " + String.join(", ", values);
     }

@@ -9,11 +9,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Which members of a group clients may be sent to, and where, as a leader last found it: with this in the log a group's names follow
- * from the log alone, on every master. Immutable.
+ * The members of a group that clients may be sent to, and their hosts, as a leader last found them. With this in the log, a
+ * group's names follow from the log alone, on every master. Immutable.
  *
  * @param well the members that answer, let clients in and keep up with the primary
- * @param hosts of members that are clusters, where their nodes serve clients; others serve at their own address
+ * @param hosts for each member that is a cluster, the hosts at which its nodes serve clients. Other members serve at their
+ *     own address
  */
 public record Serving(SortedSet<String> well, SortedMap<String, SortedSet<String>> hosts) {
 
@@ -26,12 +27,12 @@ public record Serving(SortedSet<String> well, SortedMap<String, SortedSet<String
         hosts = Collections.unmodifiableSortedMap(copies);
     }
 
-    /** Before a leader has looked: nobody is left out on a guess. */
+    /** The state before a leader has judged the members: all count as well, since no member is left out on a guess. */
     public static Serving ofAll(SortedSet<String> members) {
         return new Serving(members, new TreeMap<>());
     }
 
-    /** Without a member that was removed. */
+    /** A copy without a member that was removed. */
     Serving without(String member) {
         TreeSet<String> left = new TreeSet<>(well);
         left.remove(member);
@@ -40,12 +41,12 @@ public record Serving(SortedSet<String> well, SortedMap<String, SortedSet<String
         return new Serving(left, others);
     }
 
-    /** Somebody is well who wasn't. */
+    /** True if some member is well now that wasn't well before. */
     public boolean returnsSince(Serving before) {
         return !before.well.containsAll(well);
     }
 
-    /** What has changed since, for people. */
+    /** The changes since the earlier state, as text for operators. */
     String changedFrom(Serving before) {
         List<String> changes = new ArrayList<>();
         TreeSet<String> all = new TreeSet<>(well);

@@ -3,16 +3,16 @@ package org.haarbiter.master.core.state;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What people have said of a data centre as a whole. Immutable.
+ * The operators' orders for a data centre as a whole. Immutable.
  *
- * @param pause of the groups whose primary is in it; null where none
- * @param evacuation null where nobody wants its primaries elsewhere
+ * @param pause the pause of the groups whose primary is in this data centre; null for none
+ * @param evacuation the order to move its primaries elsewhere; null for none
  */
 public record Site(@Nullable Pause pause, @Nullable Evacuation evacuation) {
-    /** Nobody has said anything. */
+    /** A site without any orders. */
     public static final Site PLAIN = new Site(null, null);
 
-    /** Nobody in it is to become a primary while there is another. */
+    /** True if no member in this site is to become a primary while there is another candidate. */
     public boolean avoided() {
         return evacuation != null && evacuation.stage().avoids();
     }

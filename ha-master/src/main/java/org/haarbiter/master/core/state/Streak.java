@@ -1,12 +1,12 @@
 package org.haarbiter.master.core.state;
 
 /**
- * The failovers that a group made by itself in a row. A person's acknowledgement, or a person's switch, ends the row.
+ * The automatic failovers that a group made in a row. An operator's acknowledgement, or an operator's switch, ends the streak.
  *
- * @param failovers how many
- * @param lastMillis when the last of them began, by a leader's wall clock
+ * @param failovers the number of failovers
+ * @param lastMillis when the last failover began, by a leader's wall clock
  */
 public record Streak(int failovers, long lastMillis) {
-    /** No row. */
+    /** No streak of failovers. */
     public static final Streak NONE = new Streak(0, 0);
 }

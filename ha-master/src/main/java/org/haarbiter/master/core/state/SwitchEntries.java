@@ -13,10 +13,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** What is written on the way from one primary to the next, and about how commits are acknowledged. */
+/** The log entries on the way from one primary to the next, and those about how commits are acknowledged. */
 public final class SwitchEntries {
 
-    /** A person wants a planned switch later. */
+    /** An operator has scheduled a planned switch for later. */
     public record SwitchoverScheduled(String group, Orders.Scheduled order, long wallMillis)
             implements Entry.AtAnyEpoch {
         @Override
@@ -38,9 +38,9 @@ public final class SwitchEntries {
     }
 
     /**
-     * A switch that was to come isn't made.
+     * A scheduled switch is cancelled.
      *
-     * @param atWallMillis when it was to be made; of another one this says nothing
+     * @param atWallMillis the time for which the switch was scheduled; a switch scheduled for another time isn't affected
      */
     public record SwitchoverUnscheduled(String group, long atWallMillis, String by, String reason, long wallMillis)
             implements Entry.AtAnyEpoch {
@@ -63,7 +63,10 @@ public final class SwitchEntries {
         }
     }
 
-    /** Commits wait for this many acknowledgements: already, where it grows; from here on, where it shrinks. */
+    /**
+     * The number of acknowledgements that commits wait for has changed. A higher number is in force already; a lower number applies
+     * from this entry on.
+     */
     public record AcknowledgersChanged(String group, long epoch, int acknowledgers, String evidence, long wallMillis)
             implements Entry.AtEpoch {
         @Override
@@ -87,8 +90,8 @@ public final class SwitchEntries {
     }
 
     /**
-     * Nobody is left to acknowledge, and commits go on without. From here on a failover may lose writes, so none is automatic until
-     * the log says again that commits wait.
+     * No replica is left to acknowledge, and commits go on without acknowledgement. From here on a failover may lose writes, so no
+     * failover is automatic until the log says again that commits wait.
      */
     public record Degraded(String group, long epoch, String evidence, long wallMillis) implements Entry.AtEpoch {
         @Override
@@ -138,8 +141,8 @@ public final class SwitchEntries {
     }
 
     /**
-     * The primary's agent has a list of peers with all of these in it, and may go on without masters only while all of them
-     * permit it.
+     * The primary's agent has all these members in its list of peers. It may go on without masters only while all of them grant it
+     * a lease.
      */
     public record PeersChanged(String group, long epoch, SortedSet<String> peers, long wallMillis)
             implements Entry.AtEpoch {
@@ -247,7 +250,7 @@ public final class SwitchEntries {
         }
     }
 
-    /** The server wasn't killed. */
+    /** A drill has ended without the primary's server being killed. */
     public record DrillEnded(String group, long epoch, String cause, long wallMillis) implements Entry.AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -270,12 +273,13 @@ public final class SwitchEntries {
     /**
      * A switch begins: the epoch grows, the old primary is to be fenced (or drained, when planned) and the replicas sealed.
      *
-     * @param baseEpoch the epoch it was decided on; the new one is one more
+     * @param baseEpoch the epoch at which the switch was decided; the new epoch is one more
      * @param planned drain the primary instead of sealing the replicas
-     * @param target the only member that may be chosen; null for the best, but never when planned
+     * @param target the only member that may be chosen; null for the best candidate, but never null when planned
      * @param vanguard when planned, the replica that follows the candidate already; null for none
-     * @param acceptDataLoss a person has said that acknowledged writes may be lost
-     * @param failovers in a row that the group has made by itself, this one included; 0 where it is none
+     * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
+     * @param failovers the number of the group's automatic failovers in a row, this one included; 0 if this switch is no such
+     *     failover
      */
     public record SwitchStarted(
             String group,
@@ -355,14 +359,14 @@ public final class SwitchEntries {
     }
 
     /**
-     * The next primary. From here on it, and only it, may get a lease.
+     * The next primary is chosen. From here on only this candidate may get a lease.
      *
-     * @param instance its server process; another one may not open under this epoch
-     * @param upTo the position it must have applied before it opens
-     * @param behind the members whose whole history is part of the candidate's; every other follower is away from here on,
-     *     since what it holds beyond that would part it from the new primary without a word
-     * @param proof why no acknowledged write is lost, or that it may be
-     * @param evidence what was seen, and {@link #WRITER}
+     * @param instance the candidate's server process; no other process may open under this epoch
+     * @param upTo the position that the candidate must have applied before it opens
+     * @param behind the members whose whole history is part of the candidate's. Every other follower is away from here on, since
+     *     its extra writes would silently part its history from the new primary's
+     * @param proof why no acknowledged write is lost, or a statement that some may be lost
+     * @param evidence the facts that were seen, and {@link #WRITER}
      */
     public record CandidateChosen(
             String group,
@@ -376,8 +380,8 @@ public final class SwitchEntries {
             long wallMillis)
             implements Entry.AtEpoch {
         /**
-         * The candidate's lasting identity, among the evidence: a master of the version before, which reads the same log during an upgrade,
-         * would refuse a field of its own.
+         * The evidence key for the candidate's lasting identity. A separate field would be refused by a master of the previous version,
+         * which reads the same log during an upgrade.
          */
         public static final String WRITER = "writer";
 

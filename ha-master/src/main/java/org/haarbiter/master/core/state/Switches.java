@@ -6,36 +6,36 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The switches of a group for which a hook may still have to be run. They are state, since the lines of the switch log that is
- * kept beside it would be pushed out by a storm of switches. Immutable.
+ * The switches of a group for which a hook may still have to be run. They are part of the state, since a storm of switches
+ * would push their lines out of the switch log kept beside it. Immutable.
  *
- * @param list oldest first; only the last one can be under way. Where no hooks are set it is empty but during a switch, and after a
- *     planned one that was given up before it began
+ * @param list the switches, oldest first; only the last can be under way. Without hooks the list is empty, except during a
+ *     switch and after a planned switch that was given up before it began
  */
 public record Switches(List<Switch> list) {
-    /** The evidence of a switch that a hook is to be run after it: so a leader that comes later knows it, too. */
+    /** The evidence key which says that a hook is to be run after the switch, so that a later leader knows it, too. */
     public static final String HOOK_DUE = "hook_after";
 
-    /** None. */
+    /** No switches. */
     public static final Switches NONE = new Switches(List.of());
 
-    /** More than that wait only where a hook was taken out of the settings: the oldest are dropped. */
+    /** The most switches that are kept; the oldest are dropped. More pile up only if a hook was taken out of the settings. */
     private static final int LIMIT = 20;
 
     /**
      * A switch.
      *
-     * @param index of the log entry with which it, or its preparation, began
-     * @param epoch that it has; of a preparation, the one that it will have
-     * @param planned it was prepared while the primary wrote on
-     * @param begun it is more than a preparation
-     * @param byHand a person wanted it at once
+     * @param index the index of the log entry with which the switch, or its preparation, began
+     * @param epoch the switch's epoch; during the preparation, the epoch that the switch will have
+     * @param planned true if the switch was prepared while the primary still took writes
+     * @param begun true if the switch is past its preparation
+     * @param byHand true if an operator wanted the switch at once
      * @param from the primary that is replaced
-     * @param to who takes over; empty while nobody is chosen
-     * @param by the rule or the person
-     * @param reason the evidence, or the person's reason
-     * @param hookAfter a hook is to be run once it is over
-     * @param end null while it is under way
+     * @param to the member that takes over; empty while no candidate is chosen
+     * @param by the rule or the operator that started the switch
+     * @param reason the evidence, or the operator's reason
+     * @param hookAfter true if a hook is to be run once the switch is over
+     * @param end how the switch ended; null while it is under way
      */
     public record Switch(
             long index,
@@ -66,12 +66,15 @@ public record Switches(List<Switch> list) {
             return new Switch(index, epoch, planned, begun, byHand, from, to, by, reason, hookAfter, how);
         }
 
-        /** Whether the hook before it is to be run, or runs: no longer than until a planned switch has begun, or another one is over. */
+        /**
+         * True if the hook before this switch is due or running. That holds until a planned switch has begun, or until an unplanned
+         * switch is over.
+         */
         public boolean hookBeforeDue() {
             return end == null && !(planned && begun);
         }
 
-        /** Whether the hook after it is to be run, or runs. */
+        /** True if the hook after this switch is due or running. */
         public boolean hookAfterDue() {
             return end != null && hookAfter;
         }
@@ -80,8 +83,8 @@ public record Switches(List<Switch> list) {
     /**
      * How a switch ended.
      *
-     * @param index of the log entry with which it did
-     * @param completed the new primary takes writes; otherwise it was given up
+     * @param index the index of the log entry that ended the switch
+     * @param completed true if the new primary takes writes; false if the switch was given up
      * @param reason the last step's sentence
      */
     public record End(long index, boolean completed, String reason) {}
@@ -91,13 +94,16 @@ public record Switches(List<Switch> list) {
         list = List.copyOf(list);
     }
 
-    /** The one that is under way; null where none is. */
+    /** The switch that is under way; null if there is none. */
     public @Nullable Switch underWay() {
         Switch last = list.isEmpty() ? null : list.get(list.size() - 1);
         return last == null || last.end() != null ? null : last;
     }
 
-    /** One begins, or its preparation. One that was under way is over without an end: what replaces it has hooks of its own. */
+    /**
+     * Adds a switch that begins, or whose preparation begins. A switch that was under way is dropped without an end: the new switch
+     * has hooks of its own.
+     */
     Switches with(Switch next) {
         List<Switch> kept = new ArrayList<>(list);
         kept.removeIf(one -> one.end() == null);
@@ -105,7 +111,7 @@ public record Switches(List<Switch> list) {
         return new Switches(kept.subList(Math.max(0, kept.size() - LIMIT), kept.size()));
     }
 
-    /** The prepared one begins; the other one where none was prepared. */
+    /** Begins the prepared switch, or the given switch if none was prepared. */
     Switches begun(Switch unprepared) {
         Switch open = underWay();
         boolean prepared = open != null && open.planned() && !open.begun() && unprepared.planned();
@@ -116,7 +122,7 @@ public record Switches(List<Switch> list) {
         return changed(one -> one.end() == null ? one.to(candidate) : one);
     }
 
-    /** The one that is under way has ended. It is kept for as long as a hook may have to be run for it. */
+    /** Ends the switch that is under way. The switch is kept for as long as a hook may have to be run for it. */
     Switches ended(End end) {
         if (underWay() == null) {
             return this;
@@ -129,9 +135,9 @@ public record Switches(List<Switch> list) {
     }
 
     /**
-     * A hook has been run.
+     * Records that a hook has been run.
      *
-     * @param index of the log entry that made it due
+     * @param index the index of the log entry that made the hook due
      */
     Switches hookRan(long index) {
         List<Switch> left = new ArrayList<>(list);

@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** A name in the DNS belongs to one thing only. Whose a name is already. */
+/** Checks whether a DNS name is taken already. A name in the DNS belongs to one thing only. */
 public final class TakenNames {
     /** Why a group of endpoints can't have this name; null where it can. */
     public static @Nullable String nameProblem(ClusterState state, String name) {
@@ -49,7 +49,10 @@ public final class TakenNames {
                 : "the name '" + name + "' is the same in DNS as that of group '" + alike + "' (another name)";
     }
 
-    /** Why no traffic class of a group can have this name, nor anything else; null where that group's own has it, or nobody's. */
+    /**
+     * The reason why a traffic class of the group, or anything else, can't have this name. Null if the group's own class has the
+     * name, or no class has it.
+     */
     public static @Nullable String classProblem(ClusterState state, String name, String group) {
         Group carrier = state.groupOfClass(name);
         if (carrier != null) {

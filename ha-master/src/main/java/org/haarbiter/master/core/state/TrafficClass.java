@@ -15,31 +15,31 @@ import org.jspecify.annotations.Nullable;
  */
 public record TrafficClass(Follows follows, SortedSet<String> pins, FallBack fallBack) {
 
-    /** A group has so many at most, those included whose names are still to go from the DNS. */
+    /** The maximum number of classes in a group, including removed classes whose names are still in the DNS. */
     public static final int MOST = 16;
 
-    /** The class is no more: its name must not exist. Forgotten once no DNS server shows it. */
+    /** Marks a removed class, whose name must not exist. The class is forgotten once no DNS server shows its name. */
     public static final TrafficClass REMOVED = new TrafficClass(Follows.NOBODY, new TreeSet<>(), FallBack.NONE);
 
     /** Which members a name leads to. */
     public enum Follows {
-        /** The one that takes writes. */
+        /** The member that takes writes. */
         PRIMARY,
         /** The healthy replicas to which no class is pinned; the primary where there is none. */
         REPLICAS,
-        /** Those that are named, and nobody else's name leads there. */
+        /** The pinned members. No other name leads to them. */
         MEMBERS,
-        /** None: the name must not exist. */
+        /** No member: the name must not exist. */
         NOBODY
     }
 
     /** Where a pinned name leads while none of its members is well. */
     public enum FallBack {
-        /** It stays: whoever uses it waits, and hurts nobody else. */
+        /** The name stays on its members: its clients wait, and hurt no other clients. */
         NONE,
-        /** To the healthy replicas to which no class is pinned; where there is none it stays. */
+        /** The name leads to the healthy replicas to which no class is pinned. If there is none, it stays on its members. */
         REPLICAS,
-        /** To those, and where there is none, to the primary. */
+        /** The name leads to the healthy replicas to which no class is pinned. If there is none, it leads to the primary. */
         ANY
     }
 
@@ -62,7 +62,7 @@ public record TrafficClass(Follows follows, SortedSet<String> pins, FallBack fal
                 : "only a name that is pinned to members can name any, and fall back from them";
     }
 
-    /** The rule for people. */
+    /** The rule as text for operators. */
     public String words() {
         return switch (follows) {
             case PRIMARY -> "follows the primary";

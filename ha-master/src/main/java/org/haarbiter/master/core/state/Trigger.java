@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.state;
 
-/** What set a switch off. */
+/** The cause of a switch. */
 public enum Trigger {
     /** The primary's process has ended. */
     PRIMARY_DEAD,
@@ -16,10 +16,10 @@ public enum Trigger {
     CANDIDATE_LOST,
     /** The primary of a planned switch was lost while it was drained. */
     DRAIN_LOST,
-    /** A person asked. */
+    /** An operator asked for the switch. */
     MANUAL;
 
-    /** Somebody else takes over from a primary that was lost: no restart, and no second candidate for the same loss. */
+    /** True if another member takes over from a lost primary. A restart doesn't count, nor does a second candidate for the same loss. */
     public boolean isFailover() {
         return this == PRIMARY_DEAD
                 || this == PRIMARY_HUNG

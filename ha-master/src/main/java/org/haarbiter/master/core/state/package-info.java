@@ -1,4 +1,4 @@
-/** What the masters have agreed on: the replicated state, and the entries that change it. */
+/** The replicated state that the masters have agreed on, and the entries that change it. */
 @NullMarked
 package org.haarbiter.master.core.state;
 
