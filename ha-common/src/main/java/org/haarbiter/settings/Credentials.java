@@ -47,6 +47,16 @@ public record Credentials(String user, String password) {
         return reader.read(root -> new Credentials(root.string("user"), root.secret("password")));
     }
 
+    /** Reads the file that a setting names. A file that can't be used is a mistake of that setting. */
+    public static Credentials read(Section section, String key, Path file) {
+        try {
+            return read(file);
+        } catch (SettingsException e) {
+            section.check(false, key, file, "must hold 'user' and 'password': " + e.getMessage());
+            return new Credentials("?", "?");
+        }
+    }
+
     @Override
     public String toString() {
         return "Credentials[user=" + user + "]";

@@ -34,6 +34,7 @@ import org.haarbiter.agent.engine.Promotion;
 import org.haarbiter.agent.engine.Surplus;
 import org.haarbiter.agent.engine.redis.RedisEngine;
 import org.haarbiter.agent.engine.redis.RedisSettings;
+import org.haarbiter.agent.engine.setup.ServerLimits;
 import org.haarbiter.lab.Account;
 import org.haarbiter.lab.RedisServer;
 import org.haarbiter.lab.ReplicatedGroup;
@@ -43,6 +44,7 @@ import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.process.Niceness;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
@@ -90,17 +92,12 @@ class RedisEngineIT extends EngineContract<RedisServer> {
                 address,
                 socket,
                 server.dataDir(),
-                Account.AGENT.user(),
-                password,
+                new Credentials(Account.AGENT.user(), password),
                 "/etc/ha-arbiter/agent.yaml",
-                null,
                 null,
                 Map.of(),
                 tls,
-                HUNG_MILLIS,
-                5_000,
-                2_000,
-                2,
+                new ServerLimits(HUNG_MILLIS, 5_000, 2_000, 2),
                 work.resolve("agent-of-" + server.name()),
                 tls != null);
     }

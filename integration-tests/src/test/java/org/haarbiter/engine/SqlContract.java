@@ -32,12 +32,14 @@ import org.haarbiter.agent.engine.mysql.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.ReplicationTls;
+import org.haarbiter.agent.engine.setup.ServerLimits;
 import org.haarbiter.lab.Account;
 import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.TlsSettings;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
@@ -78,16 +80,11 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 server.socket(),
                 server.address(),
                 server.dataDir(),
-                Account.AGENT.user(),
-                password,
+                new Credentials(Account.AGENT.user(), password),
                 "/etc/ha-arbiter/agent.yaml",
-                Account.REPLICATION.user(),
-                Account.REPLICATION.password(),
+                new Credentials(Account.REPLICATION.user(), Account.REPLICATION.password()),
                 replication,
-                HUNG_MILLIS,
-                5_000,
-                2_000,
-                2,
+                new ServerLimits(HUNG_MILLIS, 5_000, 2_000, 2),
                 new RebuildSettings(
                         work.resolve("agent-of-" + server.name()),
                         server.tools(),

@@ -72,8 +72,7 @@ final class HostCheck {
             findings.add(new Finding(
                     "server: its agent runs, and tells the masters what is missing (hactl check " + group + ")",
                     List.of()));
-        } else if (settings.server() instanceof AgentSettings.Server.Elasticsearch) {
-            // Its engine puts a cluster's settings right as soon as it is there.
+        } else if (settings.server().changesServerOnOpen()) {
             findings.add(new Finding(
                     "server: not looked at; once its agent runs, hactl check " + group + " says what is missing",
                     List.of()));

@@ -7,6 +7,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
+import org.haarbiter.agent.engine.mysql.MysqlSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.settings.SettingsException;
 import org.junit.jupiter.api.BeforeEach;
@@ -49,17 +51,17 @@ class AgentSettingsTest {
     }
 
     private RedisSettings redis(String text) throws IOException {
-        return ((AgentSettings.Server.Redis) read(text).server()).settings();
+        return (RedisSettings) read(text).server();
     }
 
     @Test
     void aRedisServerNeedsNoMoreThanAnAccount() throws IOException {
         RedisSettings settings = redis("engine: redis\nserver: {credentials-file: agent.yaml}\n");
         assertThat(settings.address()).hasToString("10.0.1.21:6379");
-        assertThat(settings.user()).isEqualTo("ha_agent");
+        assertThat(settings.agent().user()).isEqualTo("ha_agent");
         assertThat(settings.socket()).isNull();
         assertThat(settings.dataDirectory()).isNull();
-        assertThat(settings.replicationUser()).isNull();
+        assertThat(settings.replication()).isNull();
         assertThat(settings.tls()).isNull();
         assertThat(settings.toString()).doesNotContain("secret");
     }
@@ -78,9 +80,9 @@ class AgentSettingsTest {
                 """);
         assertThat(settings.socket()).hasToString("/run/redis/redis-server.sock");
         assertThat(settings.dataDirectory()).hasToString("/var/lib/redis");
-        assertThat(settings.replicationUser()).isEqualTo("repl");
-        assertThat(settings.replicationPassword()).isEqualTo("secret");
-        assertThat(settings.diskMillis()).isEqualTo(4_000);
+        assertThat(settings.replication().user()).isEqualTo("repl");
+        assertThat(settings.replication().password()).isEqualTo("secret");
+        assertThat(settings.limits().diskMillis()).isEqualTo(4_000);
         assertThat(settings.tls()).isNotNull();
     }
 
@@ -124,8 +126,8 @@ class AgentSettingsTest {
                   credentials-file: agent.yaml
                   replication-credentials-file: replication.yaml
                 """;
-        assertThat(read("engine: mysql\n" + server).server()).isInstanceOf(AgentSettings.Server.Mysql.class);
-        assertThat(read("engine: mariadb\n" + server).server()).isInstanceOf(AgentSettings.Server.Mariadb.class);
+        assertThat(read("engine: mysql\n" + server).server()).isInstanceOf(MysqlSettings.Mysql.class);
+        assertThat(read("engine: mariadb\n" + server).server()).isInstanceOf(MysqlSettings.Mariadb.class);
         assertThatThrownBy(() -> read("engine: oracle\n" + server))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("redis");
@@ -143,7 +145,7 @@ class AgentSettingsTest {
                         "replication-credentials-file: " + directory.resolve("replication.yaml"));
         Path file = directory.resolve("sample.yaml");
         Files.writeString(file, sample);
-        assertThat(AgentSettings.read(file).server()).isInstanceOf(AgentSettings.Server.Redis.class);
+        assertThat(AgentSettings.read(file).server()).isInstanceOf(RedisSettings.class);
     }
 
     @Test
@@ -152,7 +154,7 @@ class AgentSettingsTest {
         Path file = directory.resolve("sample.yaml");
         Files.writeString(file, sample);
         AgentSettings read = AgentSettings.read(file);
-        assertThat(read.server()).isInstanceOf(AgentSettings.Server.Elasticsearch.class);
+        assertThat(read.server()).isInstanceOf(ElasticsearchSettings.class);
         assertThat(read.timing().fenceBudgetMillis()).isEqualTo(1_200);
         Files.writeString(file, sample.replace("{profile: normal}", "{profile: fast}"));
         assertThat(AgentSettings.read(file).timing().fenceBudgetMillis()).isEqualTo(499);
@@ -162,8 +164,8 @@ class AgentSettingsTest {
                 file, sample.replace("  # ca-file: /etc/ha-arbiter/elasticsearch-ca.crt", "  ca-file: nodes.crt"));
         assertThat(AgentSettings.read(file).server())
                 .isInstanceOfSatisfying(
-                        AgentSettings.Server.Elasticsearch.class,
-                        server -> assertThat(server.settings().ca()).isEqualTo(directory.resolve("nodes.crt")));
+                        ElasticsearchSettings.class,
+                        server -> assertThat(server.ca()).isEqualTo(directory.resolve("nodes.crt")));
         Files.writeString(file, sample.replace("[orders]", "[Orders]"));
         assertThatThrownBy(() -> AgentSettings.read(file))
                 .isInstanceOf(SettingsException.class)

@@ -2,6 +2,14 @@ package org.haarbiter.agent.engine.elasticsearch;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.setup.EngineSettings;
+import org.haarbiter.agent.engine.setup.ServerLimits;
+import org.haarbiter.agent.engine.setup.Surroundings;
+import org.haarbiter.settings.Credentials;
+import org.haarbiter.settings.Section;
+import org.haarbiter.settings.Timing;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +38,23 @@ public record ElasticsearchSettings(
         int hungMillis,
         int electionMillis,
         int watchMillis,
-        boolean proving) {
+        boolean proving)
+        implements EngineSettings {
+
+    /** Elasticsearch's rule for names, without what would have to be escaped in a URL or in JSON. */
+    private static final Pattern INDEX = Pattern.compile("[a-z0-9][a-z0-9._-]{0,254}");
+
+    /**
+     * The least default time after which a Java server counts as hung. Garbage collection stalls it for longer than other servers are
+     * given.
+     */
+    private static final int LEAST_HUNG_JVM_MILLIS = 1_500;
+
+    /**
+     * The least default time for fencing a cluster. A fence is two changes of the cluster's state, each of 150 to 400 ms under load. A
+     * node that isn't told in time is killed.
+     */
+    private static final int CLUSTER_FENCE_MILLIS = 1_200;
 
     /** Copies the list and checks the rest; throws {@link IllegalArgumentException} with the offending value. */
     public ElasticsearchSettings {
@@ -38,15 +62,43 @@ public record ElasticsearchSettings(
         if (aliases.isEmpty()) {
             throw new IllegalArgumentException("aliases: none (must be at least one)");
         }
-        atLeast("hung-millis", hungMillis, 100);
-        atLeast("election-millis", electionMillis, 100);
-        atLeast("watch-millis", watchMillis, 1);
+        ServerLimits.atLeast("hung-millis", hungMillis, 100);
+        ServerLimits.atLeast("election-millis", electionMillis, 100);
+        ServerLimits.atLeast("watch-millis", watchMillis, 1);
     }
 
-    private static void atLeast(String name, int value, int least) {
-        if (value < least) {
-            throw new IllegalArgumentException(name + ": " + value + " (must be at least " + least + ")");
-        }
+    /** Reads the section {@code server}, and notes each mistake there. */
+    public static ElasticsearchSettings read(Section section, Surroundings around) {
+        Timing timing = around.timing();
+        Credentials agent = section.has("credentials-file")
+                ? Credentials.read(section, "credentials-file", section.path("credentials-file"))
+                : null;
+        return new ElasticsearchSettings(
+                around.address(),
+                agent == null ? null : agent.user(),
+                agent == null ? null : agent.password(),
+                section.has("ca-file") ? section.path("ca-file") : null,
+                section.strings("aliases", 1, 100, INDEX, "names of aliases, in lower case"),
+                section.string("checkpoint-index", "ha-checkpoint", INDEX, "a name of an index, in lower case"),
+                section.intAt("hung-millis", Math.max(LEAST_HUNG_JVM_MILLIS, timing.hungMillis()), 100, 600_000),
+                section.intAt("election-millis", 4 * Math.max(500, timing.silenceMillis()), 100, 600_000),
+                timing.watchMillis(),
+                around.proving());
+    }
+
+    @Override
+    public Engine open() {
+        return new ElasticsearchEngine(this);
+    }
+
+    @Override
+    public int leastFenceBudgetMillis() {
+        return CLUSTER_FENCE_MILLIS;
+    }
+
+    @Override
+    public boolean changesServerOnOpen() {
+        return true;
     }
 
     /** A description without the password. */

@@ -58,8 +58,8 @@ final class Accounts {
     /** Creates an instance that knows no accounts yet. */
     Accounts(MysqlSettings settings, boolean mariadb) {
         this.mariadb = mariadb;
-        this.user = settings.user();
-        this.replicationUser = settings.replicationUser();
+        this.user = settings.agent().user();
+        this.replicationUser = settings.replication().user();
         this.strong = mariadb ? List.of("READ_ONLY ADMIN") : List.of("SUPER", "CONNECTION_ADMIN");
         // Nobody writes on a super_read_only server, but with SUPER one may open it.
         this.effect = mariadb ? "%s writes on a fenced server" : Sighting.NOTE + "%s can get past a fence";

@@ -166,7 +166,8 @@ final class CopyPort implements AutoCloseable {
         CopyLink greeted;
         long began = System.nanoTime();
         try {
-            greeted = CopyLink.toRecipient(caller, settings.address(), settings.replicationPassword(), tls);
+            greeted = CopyLink.toRecipient(
+                    caller, settings.address(), settings.replication().password(), tls);
         } catch (IOException e) {
             long now = System.nanoTime();
             String why = now - began >= TAKEN_NANOS ? "it took too long to say who it is" : e.toString();
@@ -274,18 +275,19 @@ final class CopyPort implements AutoCloseable {
 
     /** Writes the option file with the password. No password goes into a command line: every user of the machine can read those. */
     private void writeOptions(Path file) throws IOException, EngineException {
-        String password = settings.password();
+        String password = settings.agent().password();
         char quote = password.indexOf('"') < 0 ? '"' : '\'';
         if (password.indexOf(quote) >= 0) {
-            throw new EngineException("the password of " + settings.user()
+            throw new EngineException("the password of " + settings.agent().user()
                     + " has both kinds of quotes in it, which an option file of MariaDB can't hold: choose another");
         }
         Files.deleteIfExists(file);
         Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         Files.writeString(
                 file,
-                "[mariadb-backup]\nuser=" + settings.user() + "\npassword=" + quote + password.replace("\\", "\\\\")
-                        + quote + "\nsocket=" + settings.socket() + "\ndatadir=" + settings.dataDirectory() + "\n",
+                "[mariadb-backup]\nuser=" + settings.agent().user() + "\npassword=" + quote
+                        + password.replace("\\", "\\\\") + quote + "\nsocket=" + settings.socket() + "\ndatadir="
+                        + settings.dataDirectory() + "\n",
                 StandardCharsets.UTF_8);
     }
 

@@ -113,7 +113,8 @@ final class Line implements AutoCloseable {
         drop();
         Session fresh;
         try {
-            fresh = Session.connect(settings.socket(), settings.user(), settings.password());
+            fresh = Session.connect(
+                    settings.socket(), settings.agent().user(), settings.agent().password());
         } catch (IOException e) {
             throw SqlProblem.lost(String.valueOf(e.getMessage()));
         }

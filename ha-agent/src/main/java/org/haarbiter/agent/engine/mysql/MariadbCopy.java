@@ -139,7 +139,7 @@ final class MariadbCopy {
         int port = settings.rebuild().copyPort();
         try {
             return CopyLink.toDonor(
-                    donor, port, settings.replicationPassword(), tls, files != null && files.verifyHost());
+                    donor, port, settings.replication().password(), tls, files != null && files.verifyHost());
         } catch (IOException e) {
             throw failed("the agent beside the donor, " + donor.host() + " port " + port + ": " + e, e);
         }

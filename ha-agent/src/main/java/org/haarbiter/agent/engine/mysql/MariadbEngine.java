@@ -248,8 +248,8 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     String grant() {
         return "GRANT " + String.join(", ", PRIVILEGES) + " ON *.* TO "
-                + quoted(settings().user()) + "@'localhost'; GRANT SELECT ON mysql.* TO "
-                + quoted(settings().user())
+                + quoted(settings().agent().user()) + "@'localhost'; GRANT SELECT ON mysql.* TO "
+                + quoted(settings().agent().user())
                 + "@'localhost'";
     }
 
@@ -298,7 +298,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     void judgeStart(Session session, long deadline, Findings found) throws SqlProblem {
-        schedules = MariadbFitness.started(session, settings().user(), deadline, found);
+        schedules = MariadbFitness.started(session, settings().agent().user(), deadline, found);
     }
 
     @Override
@@ -351,8 +351,8 @@ public final class MariadbEngine extends SqlEngine {
         Rows users = sessions.get(0);
         for (int i = 0; i < users.size(); i++) {
             String user = users.text(i, 0);
-            if (!user.equals(settings().user())
-                    && !user.equals(settings().replicationUser())
+            if (!user.equals(settings().agent().user())
+                    && !user.equals(settings().replication().user())
                     && !user.equals("system user")
                     && !user.equals("event_scheduler")
                     && !user.equals("unauthenticated user")
@@ -824,8 +824,8 @@ public final class MariadbEngine extends SqlEngine {
                 (anew ? "" : "STOP SLAVE;") + flag + "CHANGE MASTER TO MASTER_HOST=" + quoted(source.host())
                         + ", MASTER_PORT=" + source.port()
                         // With this account the agents have tried beforehand whether they can log in there.
-                        + ", MASTER_USER=" + quoted(settings().replicationUser()) + ", MASTER_PASSWORD="
-                        + quoted(settings().replicationPassword())
+                        + ", MASTER_USER=" + quoted(settings().replication().user()) + ", MASTER_PASSWORD="
+                        + quoted(settings().replication().password())
                         + settings().replicationTls().always("MASTER")
                         + (anew ? settings().replicationTls().anew("MASTER") : "")
                         + ", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2, MASTER_USE_GTID=slave_pos"

@@ -157,9 +157,10 @@ final class MysqlClone {
     /** Runs the clone. The call ends when the server has all data and ends, or has ended, to restart with them. */
     private void copy(Session session) throws EngineException, SqlProblem {
         String secure = settings.replicationTls().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
-        String clone = "CLONE INSTANCE FROM " + SqlEngine.quoted(settings.replicationUser()) + "@"
-                + SqlEngine.quoted(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "
-                + SqlEngine.quoted(settings.replicationPassword()) + secure;
+        String clone =
+                "CLONE INSTANCE FROM " + SqlEngine.quoted(settings.replication().user()) + "@"
+                        + SqlEngine.quoted(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "
+                        + SqlEngine.quoted(settings.replication().password()) + secure;
         LOG.warn("{}: all data of this server is dropped now", aim);
         for (OtherChannels.Channel channel : others) {
             session.run("STOP REPLICA FOR CHANNEL " + SqlEngine.quoted(channel.name()), deadline);

@@ -236,9 +236,9 @@ public final class MysqlEngine extends SqlEngine {
      */
     @Override
     void keepLoginsQuick(long deadlineNanos) {
-        String user = settings().replicationUser();
-        try (Session session =
-                Session.connect(settings().socket(), user, settings().replicationPassword())) {
+        String user = settings().replication().user();
+        try (Session session = Session.connect(
+                settings().socket(), user, settings().replication().password())) {
             session.login(deadlineNanos);
         } catch (SqlProblem | IOException e) {
             if (!(e instanceof SqlProblem problem && problem.code() == OFFLINE)) {
@@ -252,7 +252,7 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     String grant() {
-        String account = quoted(settings().user()) + "@'localhost'";
+        String account = quoted(settings().agent().user()) + "@'localhost'";
         return "GRANT " + String.join(", ", PRIVILEGES) + ", CLONE_ADMIN ON *.* TO " + account
                 + "; GRANT SELECT ON performance_schema.* TO " + account
                 + "; GRANT SELECT ON mysql.* TO " + account;
@@ -307,12 +307,12 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     void judge(Session session, long deadline, Findings found) throws SqlProblem {
         semiSync.judge(found);
-        MysqlFitness.running(session, settings().user(), deadline, found);
+        MysqlFitness.running(session, settings().agent().user(), deadline, found);
     }
 
     @Override
     void judgeStart(Session session, long deadline, Findings found) throws SqlProblem {
-        MysqlFitness.started(session, settings().user(), deadline, found);
+        MysqlFitness.started(session, settings().agent().user(), deadline, found);
     }
 
     @Override
@@ -744,8 +744,9 @@ public final class MysqlEngine extends SqlEngine {
             throws EngineException {
         // The account, too: with that of the settings the agents have tried beforehand whether they can log in there.
         String place = "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + quoted(source.host()) + ", SOURCE_PORT="
-                + source.port() + ", SOURCE_USER=" + quoted(settings().replicationUser()) + ", SOURCE_PASSWORD="
-                + quoted(settings().replicationPassword()) + ", " + PATIENCE
+                + source.port() + ", SOURCE_USER="
+                + quoted(settings().replication().user()) + ", SOURCE_PASSWORD="
+                + quoted(settings().replication().password()) + ", " + PATIENCE
                 + settings().replicationTls().always("SOURCE");
         if (now.source() != null) {
             // While the applier runs, the relay log with what isn't applied yet survives the change.

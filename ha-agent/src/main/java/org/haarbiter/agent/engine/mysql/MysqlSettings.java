@@ -1,7 +1,15 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.nio.file.Path;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.setup.EngineSettings;
+import org.haarbiter.agent.engine.setup.ServerLimits;
+import org.haarbiter.agent.engine.setup.Surroundings;
+import org.haarbiter.link.TlsSettings;
+import org.haarbiter.settings.Credentials;
+import org.haarbiter.settings.Section;
 import org.haarbiter.words.Endpoint;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings for reaching the server, and its time limits.
@@ -9,51 +17,91 @@ import org.haarbiter.words.Endpoint;
  * @param socket the server's Unix socket
  * @param address where clients and replicas reach the server
  * @param dataDirectory the server's data directory; the agent writes a small file there each second, to see that the disk answers
- * @param user the agent's account on the server
- * @param password that account's password
+ * @param agent the agent's account on the server
  * @param credentialsFile the file that holds user and password, for messages only
- * @param replicationUser the account that replicas log in with at their source
- * @param replicationPassword that account's password
+ * @param replication the account that replicas log in with at their source
  * @param replicationTls how replicas connect to their source
- * @param hungMillis the server counts as hung when it has answered nothing for so long, at least 100 ms
- * @param busyMillis the same limit for a server that is working meanwhile, as its processor time shows; at least 100 ms
- * @param diskMillis the disk counts as hung when a 4 KiB write has taken so long, at least 100 ms
- * @param watchMillis how often the process is checked, 1 to 1000 ms
+ * @param limits how long the agent is patient with the server
  * @param rebuild how the server's data can be replaced
  */
 public record MysqlSettings(
         Path socket,
         Endpoint address,
         Path dataDirectory,
-        String user,
-        String password,
+        Credentials agent,
         String credentialsFile,
-        String replicationUser,
-        String replicationPassword,
+        Credentials replication,
         ReplicationTls replicationTls,
-        int hungMillis,
-        int busyMillis,
-        int diskMillis,
-        int watchMillis,
+        ServerLimits limits,
         RebuildSettings rebuild) {
 
-    /** Checks the numbers; throws {@link IllegalArgumentException} with the offending value. */
-    public MysqlSettings {
-        atLeast("hung-millis", hungMillis, 100);
-        atLeast("busy-millis", busyMillis, 100);
-        atLeast("disk-millis", diskMillis, 100);
-        atLeast("watch-millis", watchMillis, 1);
+    /** The settings as those of a MySQL server, 8.4 or newer. */
+    public record Mysql(MysqlSettings settings) implements EngineSettings {
+        @Override
+        public Engine open() {
+            return new MysqlEngine(settings);
+        }
     }
 
-    private static void atLeast(String name, int value, int least) {
-        if (value < least) {
-            throw new IllegalArgumentException(name + ": " + value + " (must be at least " + least + ")");
+    /** The settings as those of a MariaDB server, 10.11 or newer. */
+    public record Mariadb(MysqlSettings settings) implements EngineSettings {
+        @Override
+        public Engine open() {
+            return new MariadbEngine(settings);
         }
+    }
+
+    /** Reads the section {@code server}, and notes each mistake there. */
+    public static MysqlSettings read(Section section, Surroundings around) {
+        Path agentFile = section.path("credentials-file");
+        Credentials agent = Credentials.read(section, "credentials-file", agentFile);
+        Credentials replication =
+                Credentials.read(section, "replication-credentials-file", section.path("replication-credentials-file"));
+        return new MysqlSettings(
+                section.path("socket"),
+                around.address(),
+                section.path("data-directory"),
+                agent,
+                agentFile.toString(),
+                replication,
+                replicationTls(section),
+                ServerLimits.read(section, around.timing()),
+                rebuild(section, around.stateDirectory(), around.tls()));
+    }
+
+    private static RebuildSettings rebuild(Section section, Path stateDirectory, @Nullable TlsSettings tls) {
+        String stop = section.has("stop-command") ? section.string("stop-command") : null;
+        String start = section.has("start-command") ? section.string("start-command") : null;
+        section.check(
+                stop == null || start != null,
+                "stop-command",
+                String.valueOf(stop),
+                "must be given together with start-command: a server that is stopped must be started again");
+        return new RebuildSettings(
+                stateDirectory,
+                section.has("tools-directory") ? section.path("tools-directory") : null,
+                stop,
+                start,
+                section.intAt("copy-port", 0, 1, 65_535),
+                tls);
+    }
+
+    private static ReplicationTls replicationTls(Section section) {
+        ReplicationTls.Mode mode = section.oneOf(
+                "replication-tls",
+                section.has("replication-ca-file") ? ReplicationTls.Mode.VERIFIED : ReplicationTls.Mode.SERVER_DEFAULT);
+        boolean verified = mode == ReplicationTls.Mode.VERIFIED;
+        // The server reads it, which may see another root directory than the agent: no path of this file's.
+        String file = section.string("replication-ca-file", "");
+        boolean fits = verified != file.isEmpty();
+        section.check(
+                fits, "replication-ca-file", file, "must be given with replication-tls: verified, and only with it");
+        return fits ? new ReplicationTls(mode, verified ? file : null) : ReplicationTls.NONE;
     }
 
     /** A description without the passwords. */
     @Override
     public String toString() {
-        return user + " at " + socket + " of " + address;
+        return agent.user() + " at " + socket + " of " + address;
     }
 }

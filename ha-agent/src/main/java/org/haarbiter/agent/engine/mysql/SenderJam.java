@@ -72,8 +72,8 @@ final class SenderJam {
         long deadline = System.nanoTime() + ATTACHED_NANOS;
         try (Session session = Session.over(
                 NetworkWire.connect(settings.address(), proof(), deadline),
-                settings.replicationUser(),
-                settings.replicationPassword())) {
+                settings.replication().user(),
+                settings.replication().password())) {
             session.login(deadline);
             session.run(AS_A_REPLICA, deadline);
             // One of the highest ids, and another each time: this sender, too, might not end.

@@ -82,8 +82,8 @@ final class SourceTrial {
     private @Nullable Unreached logIn(SourceProof proof, @Nullable ServerNames own, boolean greetingOnly) {
         try (Session session = Session.over(
                 NetworkWire.connect(server, proof, deadline),
-                settings.replicationUser(),
-                settings.replicationPassword())) {
+                settings.replication().user(),
+                settings.replication().password())) {
             try {
                 session.login(deadline);
                 Unreached why = judge(session, own);
@@ -98,7 +98,7 @@ final class SourceTrial {
     }
 
     private @Nullable Unreached refusal(SqlProblem e) {
-        String account = settings.replicationUser();
+        String account = settings.replication().user();
         return switch (e.kind()) {
             case NO_ANSWER -> Unreached.away(server + " takes connections and doesn't answer");
             case LOST -> Unreached.away(server + ": " + e.getMessage());
@@ -136,7 +136,7 @@ final class SourceTrial {
      * replicas are in.
      */
     private String alter(String how) {
-        String statement = "ALTER USER " + settings.replicationUser() + " " + how;
+        String statement = "ALTER USER " + settings.replication().user() + " " + how;
         return "SET sql_log_bin=0; " + statement + "; DO SLEEP(5); SET sql_log_bin=1; " + statement;
     }
 
@@ -163,8 +163,9 @@ final class SourceTrial {
                     return null;
                 }
             }
-            return Unreached.refused(settings.replicationUser()
-                    + " may not replicate there: GRANT REPLICATION SLAVE ON *.* TO " + settings.replicationUser());
+            return Unreached.refused(
+                    settings.replication().user() + " may not replicate there: GRANT REPLICATION SLAVE ON *.* TO "
+                            + settings.replication().user());
         } catch (IndexOutOfBoundsException e) {
             LOG.debug("asking {}", server, e);
             return Unreached.away(server + " doesn't answer as a server of MySQL or MariaDB does");

@@ -149,20 +149,24 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         this.fenceFirst = new Line(settings);
         this.fenceSecond = new Line(settings);
         this.reset = new ConnectionReset(settings.address());
-        this.canary = new DiskCanary(settings.dataDirectory(), settings.diskMillis());
+        this.canary = new DiskCanary(settings.dataDirectory(), settings.limits().diskMillis());
         this.jam =
                 new WriteJam(settings, this instanceof MariadbEngine ? MariadbEngine.SESSIONS : MysqlEngine.SESSIONS);
         this.heldLock = new HeldLock(this instanceof MariadbEngine ? MariadbEngine.LOCKED : MysqlEngine.LOCKED);
         this.senderJam = this instanceof MariadbEngine ? new SenderJam(settings) : null;
         this.copyJam = new CopyJam(settings, this instanceof MariadbEngine, reset, jam, switchedOff);
-        this.disks = new OtherDisks(settings.dataDirectory(), settings.diskMillis());
+        this.disks = new OtherDisks(settings.dataDirectory(), settings.limits().diskMillis());
         this.marker = new RebuildMarker(settings.rebuild().stateDirectory());
         this.others = new OtherChannels(
                 this instanceof MariadbEngine ? new MariadbChannels() : new MysqlChannels(), settings);
         this.tools = new Tools(settings.rebuild().toolsDirectory(), this instanceof MariadbEngine);
         this.keeper = new Thread(this::keepLines, "keep-sessions");
-        this.watch = new DeathWatch(settings.address(), settings.watchMillis(), reset);
-        this.watched = new Watched<>(settings.address(), asking, settings.hungMillis(), settings.busyMillis());
+        this.watch = new DeathWatch(settings.address(), settings.limits().watchMillis(), reset);
+        this.watched = new Watched<>(
+                settings.address(),
+                asking,
+                settings.limits().hungMillis(),
+                settings.limits().busyMillis());
         keeper.setDaemon(true);
         canary.start();
         keeper.start();
@@ -431,7 +435,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     final Session console(long deadlineNanos) throws SqlProblem {
         Session session;
         try {
-            session = Session.connect(settings.socket(), settings.user(), settings.password());
+            session = Session.connect(
+                    settings.socket(), settings.agent().user(), settings.agent().password());
         } catch (IOException e) {
             throw SqlProblem.lost(String.valueOf(e.getMessage()));
         }
@@ -563,7 +568,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
         private Session open() throws Unanswered {
             try {
-                return Session.connect(settings.socket(), settings.user(), settings.password());
+                return Session.connect(
+                        settings.socket(),
+                        settings.agent().user(),
+                        settings.agent().password());
             } catch (ConnectException | NoSuchFileException e) {
                 findStarting();
                 throw Unanswered.absent(
@@ -637,7 +645,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                         ? Unanswered.loginRefused(ServerState.REFUSING, turnedAway(e))
                         : Unanswered.loginRefused(
                                 ServerState.UNKNOWN,
-                                "the agent can't log in as " + settings.user() + " (" + e.getMessage()
+                                "the agent can't log in as " + settings.agent().user() + " (" + e.getMessage()
                                         + "): check user and password in " + settings.credentialsFile()
                                         + "; the account needs: " + grant());
             }
@@ -1003,7 +1011,9 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                                         + " restart (" + e.getMessage() + "): "
                                         + (e.code() == SqlProblem.ACCESS_DENIED
                                                 ? "correct " + settings.credentialsFile() + ", and restart the agent"
-                                                : "on the primary: ALTER USER " + quoted(settings.user())
+                                                : "on the primary: ALTER USER "
+                                                        + quoted(
+                                                                settings.agent().user())
                                                         + "@'localhost' PASSWORD EXPIRE NEVER ACCOUNT UNLOCK")
                                 : "the server doesn't tell of its settings (" + e.getMessage() + ")" + mend(e));
             }

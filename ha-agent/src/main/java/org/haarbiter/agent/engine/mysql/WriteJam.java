@@ -181,8 +181,8 @@ final class WriteJam {
     private boolean isClient(Rows sessions, int row) {
         String user = sessions.text(row, "USER");
         String command = sessions.text(row, "COMMAND");
-        return !user.equals(settings.user())
-                && !user.equals(settings.replicationUser())
+        return !user.equals(settings.agent().user())
+                && !user.equals(settings.replication().user())
                 && !command.startsWith("Binlog Dump")
                 // It goes on to wait for a replica, and its client is gone.
                 && !command.equals("Killed");

@@ -200,12 +200,12 @@ final class Checks {
         if (list instanceof List<?> lines) {
             known = accounts.digests(
                     lines.stream().map(Link::text).toList(),
-                    List.of(settings.user(), settings.masterUser(live)),
+                    List.of(settings.agent().user(), settings.masterUser(live)),
                     info.version(),
                     settings.masterPassword(live));
         } else if (Link.text(list).startsWith("NOPERM")) {
             found.add(Sighting.NOTE + "whether replicas have the same accounts isn't known: ACL SETUSER "
-                    + settings.user() + " +acl|list");
+                    + settings.agent().user() + " +acl|list");
         }
         return new Setup(known.kind(), known.accounts(), alike);
     }
@@ -213,7 +213,7 @@ final class Checks {
     private String renamed(Link link, long deadlineNanos) throws RedisProblem {
         List<Object> said = tried(
                 link,
-                settings.user(),
+                settings.agent().user(),
                 OFTEN_RENAMED.stream().map(name -> new String[] {name}).toList(),
                 deadlineNanos);
         List<String> found = new ArrayList<>();
@@ -351,7 +351,7 @@ final class Checks {
     /** Reports a missing replication account on a server that requires a login: replicas can't do anything there without one. */
     private void replicationAccount(Map<String, String> live, List<String> found, long deadlineNanos)
             throws RedisProblem {
-        if (settings.replicationUser() != null
+        if (settings.replication() != null
                 || !live.getOrDefault("masterauth", "").isEmpty()) {
             return;
         }
@@ -423,13 +423,14 @@ final class Checks {
                 refused(Account.HARMLESS.get(i), answer, found, obstacles);
             }
         }
-        for (String[] command : denied(link, settings.user(), Account.UNTRIED, deadlineNanos)) {
+        for (String[] command : denied(link, settings.agent().user(), Account.UNTRIED, deadlineNanos)) {
             refused(command, "NOPERM", found, obstacles);
         }
     }
 
     private void refused(String[] command, String answer, List<String> found, List<String> obstacles) {
         (Account.spared(command) ? found : obstacles)
-                .add(Account.refused(command[0], command[1], answer, settings.user()));
+                .add(Account.refused(
+                        command[0], command[1], answer, settings.agent().user()));
     }
 }

@@ -90,11 +90,11 @@ final class Links {
     }
 
     String user() {
-        return settings.user();
+        return settings.agent().user();
     }
 
     String password() {
-        return settings.password();
+        return settings.agent().password();
     }
 
     void opened(long id) {

@@ -63,7 +63,11 @@ final class Looks implements Question<Attached> {
         this.watch = watch;
         this.upkeep = upkeep;
         this.keeping = keeping;
-        this.watched = new Watched<>(settings.address(), this, settings.hungMillis(), settings.busyMillis());
+        this.watched = new Watched<>(
+                settings.address(),
+                this,
+                settings.limits().hungMillis(),
+                settings.limits().busyMillis());
     }
 
     Watched<Attached> watched() {
@@ -135,10 +139,10 @@ final class Looks implements Question<Attached> {
                             "it turns new connections away, the agent's too (" + e.getMessage() + "): raise maxclients")
                     : Unanswered.loginRefused(
                             ServerState.UNKNOWN,
-                            "the agent can't log in as " + settings.user() + " (" + e.code()
+                            "the agent can't log in as " + settings.agent().user() + " (" + e.code()
                                     + "): check user and password in " + settings.credentialsFile()
                                     + ", or ACL SETUSER "
-                                    + settings.user() + " on >PASSWORD");
+                                    + settings.agent().user() + " on >PASSWORD");
         }
     }
 
@@ -228,7 +232,11 @@ final class Looks implements Question<Attached> {
         LiveSettings live;
         if (settingsAnswer instanceof JedisDataException error) {
             live = lastSettings;
-            obstacles.add(Account.refused("CONFIG", "GET", String.valueOf(error.getMessage()), settings.user()));
+            obstacles.add(Account.refused(
+                    "CONFIG",
+                    "GET",
+                    String.valueOf(error.getMessage()),
+                    settings.agent().user()));
         } else {
             live = LiveSettings.parse(settingsAnswer);
             lastSettings = live;
@@ -393,7 +401,11 @@ final class Looks implements Question<Attached> {
                                 ServerState.UNKNOWN,
                                 said.contains("ERR syntax error")
                                         ? "it is older than Redis 7.0 (must be 7.0 or newer): upgrade the server"
-                                        : Account.refused("INFO", "", said, settings.user()));
+                                        : Account.refused(
+                                                "INFO",
+                                                "",
+                                                said,
+                                                settings.agent().user()));
         };
     }
 

@@ -13,6 +13,7 @@ import org.haarbiter.agent.engine.probe.Openings;
 import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.DeathWatch;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
@@ -101,7 +102,10 @@ final class Orders {
         if (e.kind() == RedisProblem.Kind.LOST) {
             watch.recheck();
         }
-        String mend = e.is("NOPERM") ? "; the agent's account needs: " + Account.statement(settings.user()) : "";
+        String mend = e.is("NOPERM")
+                ? "; the agent's account needs: "
+                        + Account.statement(settings.agent().user())
+                : "";
         return new EngineException(aim + ": " + e.getMessage() + mend, e);
     }
 
@@ -253,7 +257,8 @@ final class Orders {
             long cut = line.with(target, deadline, link -> {
                 Object list =
                         link.run(deadline, List.<String[]>of(Link.CLIENTS)).get(0);
-                List<String[]> kills = Kills.of(Link.text(list), settings.user(), links.own(), link.id());
+                List<String[]> kills =
+                        Kills.of(Link.text(list), settings.agent().user(), links.own(), link.id());
                 kills.add(new String[] {"CLIENT", "KILL", "TYPE", "pubsub"});
                 kills.add(UNPAUSE);
                 // A client that has gone by itself meanwhile is an error among the answers.
@@ -483,10 +488,10 @@ final class Orders {
         boolean primary = now.info().primary();
         List<String[]> commands = new ArrayList<>();
         boolean asDrained = now.live().minReplicas() != 0 || now.live().pingSeconds() == LiveSettings.NO_PINGS;
-        String user = settings.replicationUser();
-        String password = settings.replicationPassword();
-        if (user != null && password != null) {
-            commands.add(new String[] {"CONFIG", "SET", "masteruser", user, "masterauth", password});
+        Credentials account = settings.replication();
+        if (account != null) {
+            commands.add(
+                    new String[] {"CONFIG", "SET", "masteruser", account.user(), "masterauth", account.password()});
         }
         if (!now.info().readOnly()) {
             commands.add(new String[] {"CONFIG", "SET", "replica-read-only", "yes"});

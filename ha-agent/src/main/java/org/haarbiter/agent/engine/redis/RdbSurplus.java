@@ -165,7 +165,10 @@ final class RdbSurplus {
     }
 
     private EngineException failed(RedisProblem e) {
-        String mend = e.is("NOPERM") ? "; the agent's account needs: " + Account.statement(settings.user()) : "";
+        String mend = e.is("NOPERM")
+                ? "; the agent's account needs: "
+                        + Account.statement(settings.agent().user())
+                : "";
         return new EngineException(AIM + ": " + e.getMessage() + mend, e);
     }
 }

@@ -63,7 +63,7 @@ public final class RedisEngine implements Engine {
         this.fencing = new Line(links);
         this.reset = new ConnectionReset(settings.address());
         this.marker = new RebuildMarker(settings.stateDirectory());
-        this.watch = new DeathWatch(settings.address(), settings.watchMillis(), reset);
+        this.watch = new DeathWatch(settings.address(), settings.limits().watchMillis(), reset);
         Keeping keeping = new Keeping(settings.stateDirectory());
         this.upkeep = new Upkeep(settings, links, this::attached, List.of(fencing, command), reset, keeping);
         this.looks = new Looks(settings, links, watch, upkeep, keeping);

@@ -6,6 +6,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Progress;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
@@ -69,10 +70,11 @@ final class Replacement {
      * @return the new history
      */
     private String tell(String aim, Attached server, Endpoint donor) throws EngineException {
-        String user = settings.replicationUser();
-        String password = settings.replicationPassword();
-        if (user != null && password != null) {
-            order(aim, server, new String[] {"CONFIG", "SET", "masteruser", user, "masterauth", password});
+        Credentials account = settings.replication();
+        if (account != null) {
+            order(aim, server, new String[] {
+                "CONFIG", "SET", "masteruser", account.user(), "masterauth", account.password()
+            });
         }
         LiveSettings live =
                 LiveSettings.parse(order(aim, server, LiveSettings.COMMAND).get(0));

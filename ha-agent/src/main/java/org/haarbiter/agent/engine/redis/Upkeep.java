@@ -77,7 +77,9 @@ final class Upkeep implements AutoCloseable {
         this.reset = reset;
         this.keeping = keeping;
         Path directory = settings.dataDirectory();
-        this.canary = directory == null ? null : new DiskCanary(directory, settings.diskMillis());
+        this.canary = directory == null
+                ? null
+                : new DiskCanary(directory, settings.limits().diskMillis());
         this.thread = new Thread(this::run, "keep-connections");
         thread.setDaemon(true);
     }

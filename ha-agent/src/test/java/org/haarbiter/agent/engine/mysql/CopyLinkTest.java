@@ -20,11 +20,13 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.agent.engine.setup.ServerLimits;
 import org.haarbiter.link.PeerRules;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.net.FreeEndpoint;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -124,16 +126,11 @@ class CopyLinkTest {
                 directory.resolve("none"),
                 SERVER,
                 directory,
-                "agent",
-                "",
+                new Credentials("agent", ""),
                 "none",
-                "repl",
-                "secret",
+                new Credentials("repl", "secret"),
                 ReplicationTls.NONE,
-                1_000,
-                1_000,
-                1_000,
-                100,
+                new ServerLimits(1_000, 1_000, 1_000, 100),
                 new RebuildSettings(directory, null, null, null, port.port(), null));
         List<Socket> silent = new ArrayList<>();
         try (MariadbEngine engine = new MariadbEngine(settings)) {

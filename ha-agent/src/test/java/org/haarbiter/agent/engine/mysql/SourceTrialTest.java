@@ -25,8 +25,10 @@ import java.util.concurrent.TimeUnit;
 import javax.crypto.Cipher;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.agent.engine.setup.ServerLimits;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.TlsSettings;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -74,16 +76,11 @@ class SourceTrialTest {
                 Path.of("none"),
                 new Endpoint("127.0.0.1", 1),
                 Path.of("none"),
-                "agent",
-                "",
+                new Credentials("agent", ""),
                 "none",
-                "repl",
-                PASSWORD,
+                new Credentials("repl", PASSWORD),
                 tls,
-                1_000,
-                1_000,
-                1_000,
-                100,
+                new ServerLimits(1_000, 1_000, 1_000, 100),
                 new RebuildSettings(directory, null, null, null, 0, null));
         return new SourceTrial(settings, source.address(), mariadb, System.nanoTime() + TimeUnit.SECONDS.toNanos(10))
                 .problem(null, false);

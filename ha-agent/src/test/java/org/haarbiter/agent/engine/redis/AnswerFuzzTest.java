@@ -10,7 +10,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.haarbiter.agent.engine.setup.ServerLimits;
 import org.haarbiter.fuzz.Fuzz;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Test;
 
@@ -26,17 +28,12 @@ class AnswerFuzzTest {
             new Endpoint("127.0.0.1", 6379),
             null,
             null,
-            "agent",
-            "secret",
+            new Credentials("agent", "secret"),
             "agent.yaml",
-            null,
             null,
             Map.of(),
             null,
-            1_000,
-            1_000,
-            1_000,
-            2,
+            new ServerLimits(1_000, 1_000, 1_000, 2),
             Path.of("state"),
             false));
 

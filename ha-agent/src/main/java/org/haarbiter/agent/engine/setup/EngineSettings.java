@@ -1,0 +1,19 @@
+package org.haarbiter.agent.engine.setup;
+
+import org.haarbiter.agent.engine.Engine;
+
+/** The section {@code server} of an agent's settings, as one engine has read it. Immutable. */
+public interface EngineSettings {
+    /** Starts the engine. The caller closes it. */
+    Engine open();
+
+    /** The time that a fence needs at least, in ms, unless {@code fence-budget-millis} is given. */
+    default int leastFenceBudgetMillis() {
+        return 0;
+    }
+
+    /** True if the engine corrects its server's settings as soon as it is open. {@code ha-agent check} then doesn't open it. */
+    default boolean changesServerOnOpen() {
+        return false;
+    }
+}
