@@ -18,6 +18,10 @@ import org.haarbiter.agent.engine.Progress;
 import org.haarbiter.agent.engine.Promotion;
 import org.haarbiter.agent.engine.Surplus;
 import org.haarbiter.agent.engine.Traits;
+import org.haarbiter.agent.engine.probe.Question;
+import org.haarbiter.agent.engine.probe.Unanswered;
+import org.haarbiter.agent.engine.probe.Watched;
+import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.GtidSet;
 import org.haarbiter.words.PositionKind;
@@ -28,11 +32,14 @@ import org.jspecify.annotations.Nullable;
 public final class MemoryEngine implements Engine {
     private final MemoryFleet fleet;
     private final MemoryServer server;
+    private final Watched<MemoryRun> watched;
 
     /** The engine of one server. */
     public MemoryEngine(MemoryFleet fleet, MemoryServer server) {
         this.fleet = fleet;
         this.server = server;
+        // Nothing in memory is slow: a server that doesn't answer at once hangs.
+        this.watched = new Watched<>(server.address(), new Asking(), 0, 0);
     }
 
     @Override
@@ -42,6 +49,57 @@ public final class MemoryEngine implements Engine {
 
     @Override
     public Observation observe(Duration limit) {
+        return watched.observe(System.nanoTime() + limit.toNanos());
+    }
+
+    /** Reads the server's fields where a real engine sends a statement. */
+    private final class Asking implements Question<MemoryRun> {
+        @Override
+        public WatchedProcess process(MemoryRun run) {
+            return run;
+        }
+
+        @Override
+        public void send() {
+            // The answer is there when it is read.
+        }
+
+        @Override
+        public Observation read(long deadlineNanos) throws Unanswered {
+            fleet.lock.lock();
+            try {
+                if (!server.run().equals(watched.server())) {
+                    watched.attach(server.run());
+                }
+                if (server.state() == ServerState.DEAD) {
+                    throw Unanswered.absent("nobody listens in memory");
+                }
+                if (server.state() == ServerState.HUNG) {
+                    throw Unanswered.silent("it is frozen in memory");
+                }
+                return seen();
+            } finally {
+                fleet.lock.unlock();
+            }
+        }
+
+        @Override
+        public void drop() {
+            // There is no connection.
+        }
+
+        @Override
+        public void recheck() {
+            // The server tells of its death by itself.
+        }
+
+        @Override
+        public long sourceHeardMillis(Observation last) {
+            return -1;
+        }
+    }
+
+    private Observation seen() {
         fleet.lock.lock();
         try {
             MemoryServer source = fleet.at(server.source());
@@ -50,8 +108,8 @@ public final class MemoryEngine implements Engine {
                     .filter(r -> r.acknowledges)
                     .count();
             return new Observation(
-                    server.state(),
-                    server.state() == ServerState.RUNNING ? "" : "it is " + server.state() + " in memory",
+                    ServerState.RUNNING,
+                    "",
                     server.instance(),
                     server.serverId(),
                     "1",
@@ -96,14 +154,14 @@ public final class MemoryEngine implements Engine {
     public Observation drain(Duration limit) throws EngineException {
         requireRunning();
         change(() -> server.writable = false);
-        return observe(limit);
+        return seen();
     }
 
     @Override
     public Observation seal(Duration limit) throws EngineException {
         requireRunning();
         change(() -> server.receiving = false);
-        return observe(limit);
+        return seen();
     }
 
     @Override

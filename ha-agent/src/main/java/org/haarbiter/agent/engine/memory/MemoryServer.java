@@ -103,7 +103,7 @@ public final class MemoryServer {
             receiving = false;
             listeners.addAll(deathListeners);
         });
-        listeners.forEach(listener -> listener.died(instance, "killed in memory"));
+        listeners.forEach(listener -> listener.died(instance, MemoryRun.END));
     }
 
     /** Restarts the server's process: fenced, with all that it had committed. */
@@ -135,7 +135,21 @@ public final class MemoryServer {
 
     /** The name of the server's current process. */
     public String instance() {
-        return uuid + "/" + starts;
+        return run().instance();
+    }
+
+    MemoryRun run() {
+        return new MemoryRun(this, starts);
+    }
+
+    /** The state of the present run; an earlier run is dead. */
+    ServerState stateOf(MemoryRun run) {
+        fleet.lock.lock();
+        try {
+            return run.pid() == starts ? state : ServerState.DEAD;
+        } finally {
+            fleet.lock.unlock();
+        }
     }
 
     ServerState state() {
