@@ -44,10 +44,10 @@ final class GroupCommand extends CommandOfCommands {
                     Paint.orDash(group.engine()),
                     group.state(),
                     Paint.orDash(group.primary()),
-                    Paint.orDash(group.primaryAddress()),
+                    Paint.orDash(group.writer().primaryAddress()),
                     Long.toString(group.epoch()),
-                    group.healthyMembers() + "/" + group.members(),
-                    Paint.duration(group.maxLagMillis()),
+                    group.health().healthyMembers() + "/" + group.health().members(),
+                    Paint.duration(group.health().maxLagMillis()),
                     group.names()));
         }
         return rows.isEmpty()
@@ -155,12 +155,13 @@ final class GroupCommand extends CommandOfCommands {
             out.println(paint.bold("Group " + view.name()) + ": " + paint.state(view.state())
                     + (view.primary().isEmpty()
                             ? ""
-                            : ", primary " + view.primary() + ", epoch " + view.epoch() + ", " + view.durability()));
+                            : ", primary " + view.primary() + ", epoch " + view.epoch() + ", "
+                                    + view.promise().durability()));
             if (!view.problems().isEmpty()) {
                 out.println(paint.bold("PROBLEMS"));
                 view.problems().forEach(problem -> out.println("  ! " + paint.problem(problem)));
             }
-            ExpectedView expected = view.expected();
+            ExpectedView expected = view.orders().expected();
             if (expected != null) {
                 out.println("Expected:        " + expected.engine() + " at " + String.join(", ", expected.members())
                         + ", to be " + expected.durability() + " (" + expected.by() + ": " + expected.reason() + ")");
@@ -170,19 +171,20 @@ final class GroupCommand extends CommandOfCommands {
                                 : String.join(", ", expected.awaited()) + " (start ha-agent beside these servers)"));
             }
             if (!view.phase().equals("steady") && !view.phase().equals("none")) {
-                out.println("Phase:           " + view.phase() + " for " + Paint.duration(view.phaseMillis()) + ": "
-                        + view.phaseDetail());
+                out.println("Phase:           " + view.phase() + " for "
+                        + Paint.duration(view.stage().phaseMillis()) + ": "
+                        + view.stage().phaseDetail());
             }
-            StatusCommand.printScheduled(out, view.name(), view.scheduled());
-            if (!view.durability().isEmpty()) {
-                out.println(
-                        "Acknowledgement: " + view.acknowledgement() + " (wanted: " + view.acknowledgersWanted() + ")");
+            StatusCommand.printScheduled(out, view.name(), view.orders().scheduled());
+            if (!view.promise().durability().isEmpty()) {
+                out.println("Acknowledgement: " + view.promise().acknowledgement() + " (wanted: "
+                        + view.promise().acknowledgersWanted() + ")");
                 out.println("Without masters: "
-                        + (view.peers().isEmpty()
+                        + (view.promise().peers().isEmpty()
                                 ? "the primary would be fenced"
-                                : "the primary goes on while the agents of " + String.join(", ", view.peers())
-                                        + " permit it"));
-                out.println("Agent lost:      " + view.agentLost());
+                                : "the primary goes on while the agents of "
+                                        + String.join(", ", view.promise().peers()) + " permit it"));
+                out.println("Agent lost:      " + view.promise().agentLost());
             }
             out.println();
             out.print(paint.table(
@@ -198,12 +200,15 @@ final class GroupCommand extends CommandOfCommands {
                             "TO APPLY",
                             "HEARD",
                             "PERMISSION"),
-                    view.members().stream().map(m -> row(m, view.unit())).toList()));
+                    view.members().stream()
+                            .map(m -> row(m, view.promise().unit()))
+                            .toList()));
             if (positions) {
                 out.println();
                 view.members()
-                        .forEach(m -> out.println(m.name() + " holds " + Paint.orDash(m.received()) + ", applied "
-                                + Paint.orDash(m.applied())));
+                        .forEach(m -> out.println(m.name() + " holds "
+                                + Paint.orDash(m.replication().received()) + ", applied "
+                                + Paint.orDash(m.replication().applied())));
             }
             print(out, paint, view.names());
         }
@@ -211,16 +216,20 @@ final class GroupCommand extends CommandOfCommands {
         private static List<String> row(MemberView m, String unit) {
             return List.of(
                     m.name(),
-                    Paint.orDash(m.site()),
-                    Paint.orDash(m.address()),
+                    Paint.orDash(m.place().site()),
+                    Paint.orDash(m.place().address()),
                     m.role(),
                     m.state(),
                     writes(m),
-                    Paint.duration(m.lagMillis()),
-                    counted(m.transactionsBehind(), unit),
-                    counted(m.transactionsToApply(), unit),
-                    m.heardMillisAgo() < 0 ? "never" : Paint.duration(m.heardMillisAgo()) + " ago",
-                    m.leaseEndsMillis() > 0 ? "ends in " + Paint.duration(m.leaseEndsMillis()) : "-");
+                    Paint.duration(m.replication().lagMillis()),
+                    counted(m.replication().transactionsBehind(), unit),
+                    counted(m.replication().transactionsToApply(), unit),
+                    m.agent().heardMillisAgo() < 0
+                            ? "never"
+                            : Paint.duration(m.agent().heardMillisAgo()) + " ago",
+                    m.writes().leaseEndsMillis() > 0
+                            ? "ends in " + Paint.duration(m.writes().leaseEndsMillis())
+                            : "-");
         }
 
         private static String counted(long count, String unit) {
@@ -238,16 +247,16 @@ final class GroupCommand extends CommandOfCommands {
             if (m.state().equals("silent")) {
                 return "?";
             }
-            if (m.openEpoch() > 0) {
-                return "open@" + m.openEpoch();
+            if (m.writes().openEpoch() > 0) {
+                return "open@" + m.writes().openEpoch();
             }
-            if (m.writable()) {
+            if (m.writes().writable()) {
                 return "WRITABLE";
             }
-            if (m.sealedEpoch() > 0) {
-                return "sealed@" + m.sealedEpoch();
+            if (m.writes().sealedEpoch() > 0) {
+                return "sealed@" + m.writes().sealedEpoch();
             }
-            return m.fencedEpoch() > 0 ? "fenced@" + m.fencedEpoch() : "read-only";
+            return m.writes().fencedEpoch() > 0 ? "fenced@" + m.writes().fencedEpoch() : "read-only";
         }
 
         private static void print(PrintWriter out, Paint paint, NamesView names) {

@@ -86,6 +86,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
     /** The current settings of a group. A group that isn't adopted has none, and counts as not found. */
     static GroupSettings settings(AdminClient client, String name) throws CliException {
         GroupSettings settings = client.read(client.get("/v1/groups/" + segment(name)), GroupView.class)
+                .orders()
                 .settings();
         if (settings == null) {
             throw new CliException(

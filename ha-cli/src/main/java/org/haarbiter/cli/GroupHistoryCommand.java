@@ -38,16 +38,17 @@ final class GroupHistoryCommand extends ArbiterCommand {
             if (!took || one.to().isEmpty()) {
                 continue;
             }
-            long start = one.startedWallMillis() + Math.max(0, one.durationMillis());
+            long start =
+                    one.times().startedWallMillis() + Math.max(0, one.times().durationMillis());
             rows.add(List.of(
                     Instant.ofEpochMilli(start).atZone(ZoneId.systemDefault()).format(MOMENT),
                     one.to(),
                     Long.toString(one.epoch()),
                     Paint.duration(Math.max(0, end - start)) + (now ? " till now" : ""),
                     one.outcome().equals("abandoned") ? "stayed" : one.kind(),
-                    one.by(),
-                    one.cause()));
-            end = one.startedWallMillis();
+                    one.origin().by(),
+                    one.origin().cause()));
+            end = one.times().startedWallMillis();
             now = false;
         }
         if (rows.isEmpty()) {

@@ -219,16 +219,16 @@ final class LogCommand extends ArbiterCommand {
         List<List<String>> rows = new ArrayList<>();
         for (SwitchView one : log.switches()) {
             rows.add(List.of(
-                    at(one.startedWallMillis(), DAY),
+                    at(one.times().startedWallMillis(), DAY),
                     one.group(),
                     Long.toString(one.epoch()),
                     one.kind(),
                     Paint.orDash(one.from()),
                     Paint.orDash(one.to()),
                     one.outcome(),
-                    Paint.duration(one.durationMillis()),
+                    Paint.duration(one.times().durationMillis()),
                     one.names(),
-                    one.by()));
+                    one.origin().by()));
         }
         if (!rows.isEmpty()) {
             out().print(hactl().paint()
@@ -253,18 +253,21 @@ final class LogCommand extends ArbiterCommand {
                         + (one.from().isEmpty() ? "" : " from " + one.from())
                         + (one.to().isEmpty() ? "" : " to " + one.to()))
                 + ": " + paint.state(one.outcome())
-                + (one.durationMillis() < 0 ? "" : " in " + Paint.duration(one.durationMillis()))
+                + (one.times().durationMillis() < 0
+                        ? ""
+                        : " in " + Paint.duration(one.times().durationMillis()))
                 + (one.names().equals("none") ? "" : ", DNS " + paint.state(one.names())));
-        out().println("  By:      " + one.by());
-        out().println("  Why:     " + one.cause() + (one.trigger().isEmpty() ? "" : " (" + one.trigger() + ")"));
-        if (one.dataLossAccepted()) {
+        out().println("  By:      " + one.origin().by());
+        out().println("  Why:     " + one.origin().cause()
+                + (one.origin().trigger().isEmpty() ? "" : " (" + one.origin().trigger() + ")"));
+        if (one.safety().dataLossAccepted()) {
             out().println("  Loss:    " + paint.problem("a person accepted that acknowledged writes may be lost"));
         }
-        if (!one.proof().isEmpty()) {
-            out().println("  Proof:   " + one.proof());
+        if (!one.safety().proof().isEmpty()) {
+            out().println("  Proof:   " + one.safety().proof());
         }
-        if (!one.upTo().isEmpty()) {
-            out().println("  Kept:    " + one.upTo());
+        if (!one.safety().upTo().isEmpty()) {
+            out().println("  Kept:    " + one.safety().upTo());
         }
         if (!one.evidence().isEmpty()) {
             out().println("  Seen when it began:");
@@ -272,11 +275,14 @@ final class LogCommand extends ArbiterCommand {
         }
         out().println("  Steps:");
         for (EventView event : one.events()) {
-            long since = event.wallMillis() - one.startedWallMillis();
+            long since = event.wallMillis() - one.times().startedWallMillis();
             out().println("    " + at(event.wallMillis(), MOMENT) + "  "
                     + left((since < 0 ? "" : "+") + since + " ms", 9) + "  "
                     + right(event.kind(), 16) + "  " + event.text()
-                    + (event.by().equals("arbiter") || event.by().equals(one.by()) ? "" : "  (" + event.by() + ")"));
+                    + (event.by().equals("arbiter")
+                                    || event.by().equals(one.origin().by())
+                            ? ""
+                            : "  (" + event.by() + ")"));
             // What a hook wrote; of one that failed the last of it is in the text already.
             event.details()
                     .getOrDefault("output", "")
@@ -291,9 +297,10 @@ final class LogCommand extends ArbiterCommand {
             });
             later.forEach((member, saw) -> out().println("      saw " + member + ": " + cut(saw)));
         }
-        if (!one.phasesMillis().isEmpty()) {
+        if (!one.times().phasesMillis().isEmpty()) {
             out().println("  Measured by the leader:");
-            one.phasesMillis()
+            one.times()
+                    .phasesMillis()
                     .forEach((phase, millis) -> out().println("    " + right(phase, 20) + "  "
                             + left(String.format(Locale.ROOT, "%.1f ms", millis), 12)));
         }

@@ -49,7 +49,7 @@ final class PlanCommand extends ArbiterCommand {
                 + (plan.accepted() ? "" : ": " + paint.problem("refused: " + plan.sentence())));
         if (plan.accepted()) {
             out().println("  Lost:     " + plan.loss());
-            out().println("  Expected: " + plan.expectation());
+            out().println("  Expected: " + plan.outage().expectation());
             for (PlanView.NameChange name : plan.names()) {
                 out().println("  DNS:      " + name.name() + ": " + addresses(name.before()) + " -> "
                         + addresses(name.after()));

@@ -12,10 +12,12 @@ import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.admin.Inline;
 import org.haarbiter.admin.RecordParts;
 import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
@@ -31,12 +33,28 @@ final class RecordReader {
     private record Component(int place, Type type) {}
 
     /**
-     * The constructor and components of a record type.
+     * The fields of a record's JSON.
      *
-     * @param absent the value of each component if the JSON lacks it
+     * @param components by name, those of its {@link Inline} parts among them
+     * @param absent the value of each field that the JSON doesn't have
      */
-    private record Shape(
-            Constructor<?> constructor, Map<String, Component> components, List<@Nullable Object> absent) {}
+    private record Shape(Maker maker, Map<String, Component> components, List<@Nullable Object> absent) {}
+
+    /**
+     * Makes a record of the values of its fields.
+     *
+     * @param parts for each component, the maker of an {@link Inline} part, or null for a plain value
+     */
+    private record Maker(Constructor<?> constructor, List<@Nullable Maker> parts) {
+        Object make(Iterator<@Nullable Object> values) throws ReflectiveOperationException {
+            @Nullable Object[] arguments = new Object[parts.size()];
+            for (int i = 0; i < arguments.length; i++) {
+                Maker part = parts.get(i);
+                arguments[i] = part == null ? values.next() : part.make(values);
+            }
+            return constructor.newInstance(arguments);
+        }
+    }
 
     private final JsonFactory factory = new JsonFactory();
     private final Map<Class<?>, Shape> shapes = new HashMap<>();
@@ -118,7 +136,7 @@ final class RecordReader {
             shape = shape(type);
             shapes.put(type, shape);
         }
-        @Nullable Object[] values = shape.absent().toArray();
+        List<@Nullable Object> values = new ArrayList<>(shape.absent());
         while (parser.nextToken() != JsonToken.END_OBJECT) {
             Component component = shape.components().get(parser.currentName());
             parser.nextToken();
@@ -128,11 +146,11 @@ final class RecordReader {
             }
             Object value = value(parser, component.type());
             if (value != null || component.type() == String.class) {
-                values[component.place()] = value;
+                values.set(component.place(), value);
             }
         }
         try {
-            return shape.constructor().newInstance(values);
+            return shape.maker().make(values.iterator());
         } catch (InvocationTargetException e) {
             throw new JsonParseException(parser, type.getSimpleName() + ": " + e.getCause(), e);
         } catch (ReflectiveOperationException e) {
@@ -148,16 +166,26 @@ final class RecordReader {
     }
 
     private static Shape shape(Class<?> type) {
+        Map<String, Component> byName = new HashMap<>();
+        List<@Nullable Object> absent = new ArrayList<>();
+        return new Shape(maker(type, byName, absent), byName, absent);
+    }
+
+    private static Maker maker(Class<?> type, Map<String, Component> byName, List<@Nullable Object> absent) {
         RecordComponent[] components = type.getRecordComponents();
         if (components == null) {
             throw new IllegalArgumentException(type + " isn't a record");
         }
-        Map<String, Component> byName = new HashMap<>();
-        List<@Nullable Object> absent = new ArrayList<>();
-        for (int i = 0; i < components.length; i++) {
-            byName.put(components[i].getName(), new Component(i, components[i].getGenericType()));
-            absent.add(RecordParts.absent(components[i].getType()));
+        List<@Nullable Maker> parts = new ArrayList<>();
+        for (RecordComponent component : components) {
+            if (Inline.class.isAssignableFrom(component.getType())) {
+                parts.add(maker(component.getType(), byName, absent));
+            } else {
+                parts.add(null);
+                byName.put(component.getName(), new Component(absent.size(), component.getGenericType()));
+                absent.add(RecordParts.absent(component.getType()));
+            }
         }
-        return new Shape(RecordParts.constructor(type), byName, absent);
+        return new Maker(RecordParts.constructor(type), parts);
     }
 }

@@ -88,7 +88,9 @@ abstract class SwitchingCommand extends ActCommand {
                                 ? now.primary() + " takes writes, but DNS doesn't show it everywhere yet: "
                                         + now.names().detail() + " (hactl group show " + group + ")"
                                 : "accepted, but not complete after " + waitLimitSeconds + " s: "
-                                        + (now.phaseDetail().isEmpty() ? now.phase() : now.phaseDetail())
+                                        + (now.stage().phaseDetail().isEmpty()
+                                                ? now.phase()
+                                                : now.stage().phaseDetail())
                                         + " (hactl why "
                                         + group + ")");
             }
@@ -99,9 +101,9 @@ abstract class SwitchingCommand extends ActCommand {
             throw new CliException(ExitCode.REFUSED, givenUp(client, group));
         }
         SwitchView record = recordOf(client, group, now.epoch());
-        String took = record == null || record.durationMillis() < 0
+        String took = record == null || record.times().durationMillis() < 0
                 ? ""
-                : " after " + Paint.duration(record.durationMillis());
+                : " after " + Paint.duration(record.times().durationMillis());
         if (!wanted.test(now.primary())) {
             throw new CliException(
                     ExitCode.REFUSED,
@@ -113,12 +115,13 @@ abstract class SwitchingCommand extends ActCommand {
         if (!hactl().forMachines()) {
             out().println(now.primary() + " takes writes under epoch " + now.epoch() + took
                     + (now.names().state().equals("served") ? "; every DNS server shows it" : ""));
-            Double frozen = record == null ? null : record.phasesMillis().get("frozen");
+            Double frozen =
+                    record == null ? null : record.times().phasesMillis().get("frozen");
             if (frozen != null) {
                 out().println(String.format(Locale.ROOT, "nobody took writes for %.0f ms", frozen));
             }
-            if (record != null && !record.proof().isEmpty()) {
-                out().println(record.proof());
+            if (record != null && !record.safety().proof().isEmpty()) {
+                out().println(record.safety().proof());
             }
         }
         return ExitCode.OK;

@@ -26,7 +26,9 @@ final class TopologyCommand extends ArbiterCommand {
     private void print(GroupView view) {
         Paint paint = hactl().paint();
         out().println(paint.bold("Group " + view.name()) + ": " + paint.state(view.state())
-                + (view.primary().isEmpty() ? "" : ", epoch " + view.epoch() + ", " + view.durability()));
+                + (view.primary().isEmpty()
+                        ? ""
+                        : ", epoch " + view.epoch() + ", " + view.promise().durability()));
         List<List<String>> rows = new ArrayList<>();
         TreeSet<String> shown = new TreeSet<>();
         for (MemberView member : view.members()) {
@@ -58,12 +60,12 @@ final class TopologyCommand extends ArbiterCommand {
         }
         rows.add(List.of(
                 (depth == 0 ? "" : STEP.repeat(depth - 1) + "+ ") + member.name(),
-                Paint.orDash(member.site()),
-                Paint.orDash(member.address()),
+                Paint.orDash(member.place().site()),
+                Paint.orDash(member.place().address()),
                 member.role(),
                 member.state(),
                 replication(member),
-                Paint.duration(member.lagMillis())));
+                Paint.duration(member.replication().lagMillis())));
         for (MemberView other : view.members()) {
             MemberView source = sourceOf(view, other);
             if (source != null && source.name().equals(member.name())) {
@@ -73,23 +75,23 @@ final class TopologyCommand extends ArbiterCommand {
     }
 
     private static String replication(MemberView member) {
-        if (member.source().isEmpty()) {
+        if (member.replication().source().isEmpty()) {
             return "-";
         }
         if (member.state().equals("silent")) {
             return "?";
         }
-        return member.receiving()
-                ? member.applying() ? "receives, applies" : "receives, doesn't apply"
-                : member.applying() ? "doesn't receive, applies" : "stopped";
+        return member.replication().receiving()
+                ? member.replication().applying() ? "receives, applies" : "receives, doesn't apply"
+                : member.replication().applying() ? "doesn't receive, applies" : "stopped";
     }
 
     private static @org.jspecify.annotations.Nullable MemberView sourceOf(GroupView view, MemberView member) {
         return view.members().stream()
-                .filter(other -> !member.source().isEmpty()
+                .filter(other -> !member.replication().source().isEmpty()
                         && !other.name().equals(member.name())
-                        && (other.address().equals(member.source())
-                                || other.name().equals(member.source())))
+                        && (other.place().address().equals(member.replication().source())
+                                || other.name().equals(member.replication().source())))
                 .findFirst()
                 .orElse(null);
     }

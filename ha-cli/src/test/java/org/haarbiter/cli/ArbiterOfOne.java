@@ -43,6 +43,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.Blocking;
 import org.haarbiter.master.core.hearing.EndpointReport;
+import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.Storms;
@@ -56,14 +57,18 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.names.WantedNamesOfGroup;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -77,14 +82,13 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
             3_000,
             20,
             50,
-            5_000,
-            0,
+            new Limits.Waits(5_000, 0, 10_000),
             Policies.of(Policy.LOSSLESS),
-            10_000,
             WhenArbiterLost.HOLD,
             Storms.usual(1_500),
             Blocking.USUAL,
-            10_000);
+            10_000,
+            Hooks.NONE);
     private static final WantedNamesOfGroup NAMES = new WantedNamesOfGroup("{group}-rw", "{group}-ro", 1);
 
     /** A change that a member reports is acted on only once it was seen again after the leader's next answer. */
@@ -152,41 +156,25 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                     ++sequence,
                     answered,
                     new Sighting(
-                            group,
-                            name,
-                            site,
-                            "mysql",
-                            PositionKind.MYSQL_GTID,
-                            address,
-                            state,
-                            detail,
-                            "boot-1-" + name,
-                            "uuid-" + name,
-                            "8.4.6",
-                            writable,
-                            source,
-                            follows,
-                            follows,
-                            HISTORY + transactions,
-                            HISTORY + transactions,
-                            0,
-                            follows ? 10 : -1,
-                            term,
-                            0,
-                            sealedEpoch,
-                            fencedEpoch,
-                            openEpoch,
-                            writable ? replicas : 0,
-                            acknowledgersRequired,
-                            0,
-                            true,
+                            new Sighting.Speaker(group, name, site, "mysql", PositionKind.MYSQL_GTID, address),
+                            new ServerStatus(state, detail, "boot-1-" + name, "uuid-" + name, "8.4.6", writable),
+                            new ReplicationStatus(
+                                    source,
+                                    follows,
+                                    follows,
+                                    HISTORY + transactions,
+                                    HISTORY + transactions,
+                                    0,
+                                    follows ? 10 : -1),
+                            new Sighting.Epochs(term, 0, sealedEpoch, fencedEpoch, openEpoch),
+                            new Acknowledgements(writable ? replicas : 0, acknowledgersRequired, 0),
+                            new Sighting.Contents(true, false, ""),
                             100,
                             new Peering(new Endpoint("127.0.0.1", 7401), list, epoch, false, -1),
-                            false,
-                            "",
                             guard,
                             null,
-                            problems));
+                            problems,
+                            Fitness.UNKNOWN));
         }
     }
 
@@ -282,12 +270,12 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                 }
             }
             for (Group group : state.groups().values()) {
-                TreeSet<String> gone = new TreeSet<>(group.classes().keySet());
-                gone.removeIf(
-                        name -> !TrafficClass.REMOVED.equals(group.classes().get(name)));
+                TreeSet<String> gone = new TreeSet<>(group.names().classes().keySet());
+                gone.removeIf(name ->
+                        !TrafficClass.REMOVED.equals(group.names().classes().get(name)));
                 if (dnsProblem.isEmpty()
                         && group.phase() instanceof Phase.Steady
-                        && (group.publishedEpoch() < group.epoch() || !gone.isEmpty())) {
+                        && (group.names().publishedEpoch() < group.epoch() || !gone.isEmpty())) {
                     arbiter.namesServed(group.name(), group.epoch(), gone, System.nanoTime());
                     quiet = 0;
                 }

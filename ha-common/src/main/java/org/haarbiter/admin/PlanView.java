@@ -1,5 +1,6 @@
 package org.haarbiter.admin;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
 
 /**
@@ -15,9 +16,7 @@ import java.util.List;
  * @param candidates all other members, the best first
  * @param loss what would be lost, as a sentence
  * @param names the DNS names that would lead elsewhere once all is done
- * @param expectedMillis how long no member would take writes, judged by the group's former switches of this kind; -1 if there
- *     was none
- * @param expectation that duration as a sentence
+ * @param outage the time without writes that is expected
  * @param wallMillis when the plan was made
  */
 public record PlanView(
@@ -31,14 +30,22 @@ public record PlanView(
         List<Candidate> candidates,
         String loss,
         List<NameChange> names,
-        long expectedMillis,
-        String expectation,
+        @JsonUnwrapped Outage outage,
         long wallMillis) {
     /** Copies the lists. */
     public PlanView {
         candidates = List.copyOf(candidates);
         names = List.copyOf(names);
     }
+
+    /**
+     * The time without writes that is expected.
+     *
+     * @param expectedMillis how long no member would take writes, judged by the group's former switches of this kind; -1 if there was
+     *     none
+     * @param expectation that duration as a sentence
+     */
+    public record Outage(long expectedMillis, String expectation) implements Inline {}
 
     /**
      * A member that might take over.

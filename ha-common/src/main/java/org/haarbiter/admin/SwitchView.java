@@ -1,5 +1,6 @@
 package org.haarbiter.admin;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -12,21 +13,15 @@ import java.util.TreeMap;
  * @param epoch the switch's epoch
  * @param kind {@code adoption}, {@code switchover} (planned), {@code manual} (asked for by an operator, the log doesn't say
  *     whether it was planned), {@code failover} or {@code unknown}, where the log no longer reaches back to its beginning
- * @param outcome {@code completed}, {@code abandoned} (the old primary stays), {@code superseded} (another switch took over
- *     before it was complete) or {@code under-way}
- * @param trigger what set the switch off, e.g. {@code PRIMARY_DEAD}; empty for an adoption
+ * @param outcome {@code completed}, {@code abandoned} (the old primary stays), {@code superseded} (another switch took over before
+ *     it was complete) or {@code under-way}
+ * @param origin what set the switch off
  * @param from the primary before; empty for an adoption
  * @param to the primary after; empty while none was chosen
- * @param by the rule or the operator
- * @param cause the cause, as a sentence
- * @param dataLossAccepted an operator said that acknowledged writes may be lost
- * @param proof why no acknowledged write is lost, or what may be lost; empty while no candidate was chosen
- * @param upTo the position that was kept; empty while no candidate was chosen
- * @param startedWallMillis when the switch's first entry was proposed
- * @param durationMillis the time from the first entry until the entry saying that the new primary takes writes; -1 before that
- * @param names {@code served} or {@code pending}: whether every DNS server was seen to show this epoch; {@code none} where
- *     the arbiter keeps no names, or a later switch's were shown instead
- * @param phasesMillis durations as the leader measured them, by name, in ms with fractions
+ * @param safety what was kept of the data
+ * @param times when the switch began, and how long it took
+ * @param names {@code served} or {@code pending}: whether every DNS server was seen to show this epoch; {@code none} where the
+ *     arbiter keeps no names, or a later switch's were shown instead
  * @param evidence what was last heard of each member when the switch began
  * @param events the entries, oldest first
  */
@@ -35,24 +30,50 @@ public record SwitchView(
         long epoch,
         String kind,
         String outcome,
-        String trigger,
+        @JsonUnwrapped Origin origin,
         String from,
         String to,
-        String by,
-        String cause,
-        boolean dataLossAccepted,
-        String proof,
-        String upTo,
-        long startedWallMillis,
-        long durationMillis,
+        @JsonUnwrapped Safety safety,
+        @JsonUnwrapped Times times,
         String names,
-        SortedMap<String, Double> phasesMillis,
         SortedMap<String, String> evidence,
         List<EventView> events) {
     /** Copies the collections. */
     public SwitchView {
-        phasesMillis = Collections.unmodifiableSortedMap(new TreeMap<>(phasesMillis));
         evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
         events = List.copyOf(events);
+    }
+
+    /**
+     * What set the switch off.
+     *
+     * @param trigger what set the switch off, e.g. {@code PRIMARY_DEAD}; empty for an adoption
+     * @param by the rule or the operator
+     * @param cause the cause, as a sentence
+     */
+    public record Origin(String trigger, String by, String cause) implements Inline {}
+
+    /**
+     * What was kept of the data.
+     *
+     * @param dataLossAccepted an operator said that acknowledged writes may be lost
+     * @param proof why no acknowledged write is lost, or what may be lost; empty while no candidate was chosen
+     * @param upTo the position that was kept; empty while no candidate was chosen
+     */
+    public record Safety(boolean dataLossAccepted, String proof, String upTo) implements Inline {}
+
+    /**
+     * When the switch began, and how long it took.
+     *
+     * @param startedWallMillis when the switch's first entry was proposed
+     * @param durationMillis the time from the first entry until the entry saying that the new primary takes writes; -1 before that
+     * @param phasesMillis durations as the leader measured them, by name, in ms with fractions
+     */
+    public record Times(long startedWallMillis, long durationMillis, SortedMap<String, Double> phasesMillis)
+            implements Inline {
+        /** Copies the phases. */
+        public Times {
+            phasesMillis = Collections.unmodifiableSortedMap(new TreeMap<>(phasesMillis));
+        }
     }
 }

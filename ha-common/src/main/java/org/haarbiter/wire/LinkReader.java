@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
@@ -18,8 +19,10 @@ import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Setup;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
@@ -76,38 +79,44 @@ public final class LinkReader {
     private Sighting sighting(SightingMessage message) throws WireException {
         PositionKind kind = kind(message.getPositionKindValue(), message.getPositionKind());
         return new Sighting(
-                name("sighting.group", message.getGroup()),
-                name("sighting.member", message.getMember()),
-                bounded("sighting.site", message.getSite(), WireLimits.NAME),
-                bounded("sighting.engine", message.getEngine(), WireLimits.NAME),
-                kind,
-                endpoint("sighting.address", message.hasAddress(), message.getAddress()),
-                state(message.getStateValue(), message.getState()),
-                bounded("sighting.detail", message.getDetail(), WireLimits.SENTENCE),
-                bounded("sighting.instance", message.getInstance(), WireLimits.NAME),
-                bounded("sighting.server_id", message.getServerId(), WireLimits.NAME),
-                bounded("sighting.version", message.getVersion(), WireLimits.NAME),
-                message.getWritable(),
-                message.hasSource() ? endpoint("sighting.source", true, message.getSource()) : null,
-                message.getReceiving(),
-                message.getApplying(),
-                position("sighting.received", kind, message.getReceived()),
-                position("sighting.applied", kind, message.getApplied()),
-                orUnknown("sighting.lag_millis", message.getLagMillis()),
-                orUnknown("sighting.source_heard_millis", message.getSourceHeardMillis()),
-                positive("sighting.accepted_term", message.getAcceptedTerm()),
-                positive("sighting.accepted_epoch", message.getAcceptedEpoch()),
-                positive("sighting.sealed_epoch", message.getSealedEpoch()),
-                positive("sighting.fenced_epoch", message.getFencedEpoch()),
-                positive("sighting.open_epoch", message.getOpenEpoch()),
-                (int) orUnknown("sighting.acknowledgers", message.getAcknowledgers()),
-                (int) positive("sighting.acknowledgers_required", message.getAcknowledgersRequired()),
-                orUnknown("sighting.waiting_millis", message.getWaitingMillis()),
-                message.getHistoryComplete(),
+                new Sighting.Speaker(
+                        name("sighting.group", message.getGroup()),
+                        name("sighting.member", message.getMember()),
+                        bounded("sighting.site", message.getSite(), WireLimits.NAME),
+                        bounded("sighting.engine", message.getEngine(), WireLimits.NAME),
+                        kind,
+                        endpoint("sighting.address", message.hasAddress(), message.getAddress())),
+                new ServerStatus(
+                        state(message.getStateValue(), message.getState()),
+                        bounded("sighting.detail", message.getDetail(), WireLimits.SENTENCE),
+                        bounded("sighting.instance", message.getInstance(), WireLimits.NAME),
+                        bounded("sighting.server_id", message.getServerId(), WireLimits.NAME),
+                        bounded("sighting.version", message.getVersion(), WireLimits.NAME),
+                        message.getWritable()),
+                new ReplicationStatus(
+                        message.hasSource() ? endpoint("sighting.source", true, message.getSource()) : null,
+                        message.getReceiving(),
+                        message.getApplying(),
+                        position("sighting.received", kind, message.getReceived()),
+                        position("sighting.applied", kind, message.getApplied()),
+                        orUnknown("sighting.lag_millis", message.getLagMillis()),
+                        orUnknown("sighting.source_heard_millis", message.getSourceHeardMillis())),
+                new Sighting.Epochs(
+                        positive("sighting.accepted_term", message.getAcceptedTerm()),
+                        positive("sighting.accepted_epoch", message.getAcceptedEpoch()),
+                        positive("sighting.sealed_epoch", message.getSealedEpoch()),
+                        positive("sighting.fenced_epoch", message.getFencedEpoch()),
+                        positive("sighting.open_epoch", message.getOpenEpoch())),
+                new Acknowledgements(
+                        (int) orUnknown("sighting.acknowledgers", message.getAcknowledgers()),
+                        (int) positive("sighting.acknowledgers_required", message.getAcknowledgersRequired()),
+                        orUnknown("sighting.waiting_millis", message.getWaitingMillis())),
+                new Sighting.Contents(
+                        message.getHistoryComplete(),
+                        message.getRebuilding(),
+                        bounded("sighting.surplus", message.getSurplus(), WireLimits.SENTENCE)),
                 (int) positive("sighting.priority", message.getPriority()),
                 peering(message.getPeering()),
-                message.getRebuilding(),
-                bounded("sighting.surplus", message.getSurplus(), WireLimits.SENTENCE),
                 guard(message.getGuard()),
                 message.hasNode() ? node(kind, message.getNode()) : null,
                 sentences("sighting.problems", message.getProblemsList()),

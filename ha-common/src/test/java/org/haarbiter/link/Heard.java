@@ -8,8 +8,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.wire.WireLimits;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
@@ -18,8 +20,10 @@ import org.haarbiter.words.PeerList;
 import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -95,41 +99,19 @@ final class Heard implements LinkServerListener, LinkClientListener {
                 1,
                 sequence,
                 new Sighting(
-                        "g",
-                        "m",
-                        "north",
-                        "mysql",
-                        PositionKind.MYSQL_GTID,
-                        new Endpoint("10.0.0.1", 3306),
-                        ServerState.RUNNING,
-                        detail,
-                        "",
-                        "",
-                        "8.4",
-                        true,
-                        null,
-                        false,
-                        false,
-                        "",
-                        "",
-                        -1,
-                        -1,
-                        1,
-                        1,
-                        0,
-                        0,
-                        1,
-                        -1,
-                        0,
-                        -1,
-                        true,
+                        new Sighting.Speaker(
+                                "g", "m", "north", "mysql", PositionKind.MYSQL_GTID, new Endpoint("10.0.0.1", 3306)),
+                        new ServerStatus(ServerState.RUNNING, detail, "", "", "8.4", true),
+                        new ReplicationStatus(null, false, false, "", "", -1, -1),
+                        new Sighting.Epochs(1, 1, 0, 0, 1),
+                        new Acknowledgements(-1, 0, -1),
+                        new Sighting.Contents(true, false, ""),
                         100,
                         Peering.NONE,
-                        false,
-                        "",
                         Guard.NONE,
                         null,
-                        List.of()));
+                        List.of(),
+                        Fitness.UNKNOWN));
     }
 
     static Answer answer(long sequence, String reason) {

@@ -5,15 +5,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.Collections;
 import java.util.function.Consumer;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Sighting;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -48,41 +52,18 @@ class LinkCodecTest {
     void longSentencesAreCutAndTheSightingIsHeard() throws Exception {
         String tooLong = "x".repeat(WireLimits.SENTENCE - 4) + "\uD83D\uDE00".repeat(10);
         Sighting sighting = new Sighting(
-                "g",
-                "m",
-                "",
-                "",
-                PositionKind.MYSQL_GTID,
-                new Endpoint("h", 1),
-                ServerState.HUNG,
-                tooLong,
-                "",
-                "",
-                "",
-                false,
-                null,
-                false,
-                false,
-                "",
-                "",
-                -1,
-                -1,
-                0,
-                0,
-                0,
-                0,
-                0,
-                -1,
-                0,
-                -1,
-                false,
+                new Sighting.Speaker("g", "m", "", "", PositionKind.MYSQL_GTID, new Endpoint("h", 1)),
+                new ServerStatus(ServerState.HUNG, tooLong, "", "", "", false),
+                new ReplicationStatus(null, false, false, "", "", -1, -1),
+                new Sighting.Epochs(0, 0, 0, 0, 0),
+                new Acknowledgements(-1, 0, -1),
+                new Sighting.Contents(false, false, ""),
                 0,
                 Peering.NONE,
-                false,
-                "",
                 Guard.NONE,
                 null,
-                Collections.nCopies(WireLimits.SENTENCES + 1, tooLong));
+                Collections.nCopies(WireLimits.SENTENCES + 1, tooLong),
+                Fitness.UNKNOWN);
         LinkFrame frame = LinkFrame.parseFrom(
                 LinkWriter.frame(new Heartbeat(1, 2, sighting)).toByteArray());
         Sighting heard = reader.heartbeat(frame.getHeartbeat()).sighting();

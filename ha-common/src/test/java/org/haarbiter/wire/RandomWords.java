@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
@@ -18,8 +19,10 @@ import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Setup;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
@@ -44,38 +47,27 @@ public final class RandomWords {
     private Sighting sighting() {
         PositionKind kind = any(PositionKind.values());
         return new Sighting(
-                "g" + text(60),
-                "m" + text(60),
-                text(20),
-                text(20),
-                kind,
-                endpoint(),
-                any(ServerState.values()),
-                text(WireLimits.SENTENCE),
-                text(100),
-                text(100),
-                text(WireLimits.NAME),
-                random.nextBoolean(),
-                maybe(endpoint()),
-                random.nextBoolean(),
-                random.nextBoolean(),
-                position(kind),
-                position(kind),
-                count() - 1,
-                count() - 1,
-                count(),
-                count(),
-                count(),
-                count(),
-                count(),
-                random.nextInt(66) - 1,
-                random.nextInt(65),
-                count() - 1,
-                random.nextBoolean(),
+                new Sighting.Speaker("g" + text(60), "m" + text(60), text(20), text(20), kind, endpoint()),
+                new ServerStatus(
+                        any(ServerState.values()),
+                        text(WireLimits.SENTENCE),
+                        text(100),
+                        text(100),
+                        text(WireLimits.NAME),
+                        random.nextBoolean()),
+                new ReplicationStatus(
+                        maybe(endpoint()),
+                        random.nextBoolean(),
+                        random.nextBoolean(),
+                        position(kind),
+                        position(kind),
+                        count() - 1,
+                        count() - 1),
+                new Sighting.Epochs(count(), count(), count(), count(), count()),
+                new Acknowledgements(random.nextInt(66) - 1, random.nextInt(65), count() - 1),
+                new Sighting.Contents(random.nextBoolean(), random.nextBoolean(), text(200)),
                 random.nextInt(200),
                 new Peering(maybe(endpoint()), names(), count(), random.nextBoolean(), count() - 1),
-                random.nextBoolean(),
-                text(200),
                 new Guard(any(Guard.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? maybe(node()) : null,
                 sentences(),

@@ -508,7 +508,7 @@ final class SimMaster extends SimProcess {
         judgeEndpoints();
         for (Group group : state.groups().values()) {
             boolean named = group.phase() instanceof Phase.Steady || group.phase() instanceof Phase.Promoting;
-            if (named && group.publishedEpoch() < group.epoch()) {
+            if (named && group.names().publishedEpoch() < group.epoch()) {
                 world.dns.publish(this, group.name(), group.epoch(), group.primary());
             }
         }

@@ -9,10 +9,13 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -1048,28 +1051,26 @@ final class SimServer extends SimProcess {
     /** The observation that the server gives now, if it runs. */
     Observation look() {
         Observation seen = new Observation(
-                ServerState.RUNNING,
-                "",
-                instance(),
-                uuid,
-                "1",
-                writable,
-                source,
-                dump != null,
-                !brokenApplier && (!redis() || dump == null || copied),
-                receivedText(),
-                appliedText(),
-                0,
-                dump == null ? -1 : (timeline.now() - sourceHeardAt) / 1_000_000,
-                attached(),
-                waitsFor(),
+                new ServerStatus(ServerState.RUNNING, "", instance(), uuid, "1", writable),
+                new ReplicationStatus(
+                        source,
+                        dump != null,
+                        !brokenApplier && (!redis() || dump == null || copied),
+                        receivedText(),
+                        appliedText(),
+                        0,
+                        dump == null ? -1 : (timeline.now() - sourceHeardAt) / 1_000_000),
+                new Acknowledgements(
+                        attached(),
+                        waitsFor(),
+                        waiting.isEmpty()
+                                ? 0
+                                : (timeline.now()
+                                                - Math.max(
+                                                        committedAt,
+                                                        waiting.getFirst().since()))
+                                        / 1_000_000),
                 acknowledges,
-                waiting.isEmpty()
-                        ? 0
-                        : (timeline.now()
-                                        - Math.max(
-                                                committedAt, waiting.getFirst().since()))
-                                / 1_000_000,
                 List.of(),
                 rebuilding,
                 Observation.USUAL_PRIORITY,

@@ -188,7 +188,7 @@ public final class Simulation {
             }
             if (member == null) {
                 // Nobody rebuilds what was removed, and joins only where it fits.
-                if (committed.past().removed().contains(server.name)) {
+                if (committed.history().past().removed().contains(server.name)) {
                     if (world.chance.percent(10)) {
                         world.count("provisioned-anew-removed");
                         server.provision(primary);
@@ -239,12 +239,12 @@ public final class Simulation {
         world.timeline.after(SECOND / 2, () -> {
             for (SimGroup group : world.groups) {
                 Group committed = world.committed(group);
-                if (committed != null && committed.pause() != null) {
+                if (committed != null && committed.maintenance().pause() != null) {
                     world.command(new Command.Resume(group.name, "person", "all is well"));
                 }
                 for (String member : committed == null
                         ? List.<String>of()
-                        : committed.orders().fenced().keySet()) {
+                        : committed.maintenance().orders().fenced().keySet()) {
                     world.command(new Command.Unfence(group.name, member, "person", "all is well"));
                 }
                 if (committed != null) {

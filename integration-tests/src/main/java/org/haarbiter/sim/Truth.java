@@ -526,7 +526,7 @@ final class Truth {
         if (about.acknowledgedAt < since || writer == null || !writer.name.equals(group.primary())) {
             return "primary " + group.primary() + " acknowledges nothing";
         }
-        if (group.publishedEpoch() != group.epoch()
+        if (group.names().publishedEpoch() != group.epoch()
                 || !world.dns.shows(simGroup.name, group.epoch(), group.primary())) {
             return "DNS doesn't show epoch " + group.epoch();
         }
@@ -536,7 +536,9 @@ final class Truth {
             if (!follows && server.beyond(simGroup.server(group.primary())) == 0) {
                 return server.name + " doesn't follow, though it holds nothing that the primary lacks";
             }
-            if (follows && !server.brokenApplier && !group.serving().well().contains(server.name)) {
+            if (follows
+                    && !server.brokenApplier
+                    && !group.names().serving().well().contains(server.name)) {
                 return "clients aren't sent to " + server.name + ", though it follows";
             }
         }

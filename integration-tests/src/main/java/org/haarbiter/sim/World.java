@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.Blocking;
+import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.Storms;
@@ -75,14 +76,13 @@ final class World {
                 1_000,
                 10,
                 100,
-                5_000,
-                1_000,
+                new Limits.Waits(5_000, 1_000, 1_500),
                 Policies.of(shape.policy()),
-                1_500,
                 shape.whenArbiterLost(),
                 many ? new Storms(2, 50, 3_000, 2, 1 + shape.groups() % 2) : Storms.usual(500),
                 many ? new Blocking(300, 1_500, 4_000) : Blocking.NONE,
-                10_000);
+                10_000,
+                Hooks.NONE);
         this.truth = new Truth(this);
         this.dns = new SimDns(this, chance.split("dns"));
         this.recovery = chance.split("recovery");
@@ -275,7 +275,8 @@ final class World {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.acknowledgers();
         }
         if (entry instanceof MemberEntries.GroupAdopted e) {
-            return kind + " " + e.group() + " " + e.primary() + " acknowledgers " + e.acknowledgers();
+            return kind + " " + e.group() + " " + e.start().primary() + " acknowledgers "
+                    + e.start().acknowledgers();
         }
         return kind + " " + entry.group();
     }

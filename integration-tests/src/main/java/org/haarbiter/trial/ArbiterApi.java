@@ -148,12 +148,12 @@ public final class ArbiterApi {
     static boolean whole(GroupView group, int members) {
         return group.phase().equals("steady")
                 && open(group)
-                && group.acknowledgers() == group.acknowledgersWanted()
+                && group.promise().acknowledgers() == group.promise().acknowledgersWanted()
                 && group.members().stream().filter(MemberView::healthy).count() == members
                 && group.members().stream().noneMatch(m -> m.role().equals("away") || !caughtUp(group, m))
                 // A cluster has been compared with the primary; one that settings keep from promotion, too.
                 && group.members().stream()
-                        .allMatch(m -> m.electable() || m.problems().isEmpty())
+                        .allMatch(m -> m.agent().electable() || m.problems().isEmpty())
                 && group.names().state().equals("served");
     }
 
@@ -162,14 +162,17 @@ public final class ArbiterApi {
      * group's whole history to go.
      */
     private static boolean caughtUp(GroupView group, MemberView member) {
-        return member.transactionsBehind() >= 0
-                && member.transactionsBehind() + member.transactionsToApply()
-                        <= (group.unit().equals("bytes") ? AT_HEELS_BYTES : AT_HEELS);
+        return member.replication().transactionsBehind() >= 0
+                && member.replication().transactionsBehind()
+                                + member.replication().transactionsToApply()
+                        <= (group.promise().unit().equals("bytes") ? AT_HEELS_BYTES : AT_HEELS);
     }
 
     private static boolean open(GroupView group) {
         return group.members().stream()
-                .anyMatch(m -> m.name().equals(group.primary()) && m.openEpoch() == group.epoch() && m.writable());
+                .anyMatch(m -> m.name().equals(group.primary())
+                        && m.writes().openEpoch() == group.epoch()
+                        && m.writes().writable());
     }
 
     /** All decisions other than switches, newest first; empty if there is no leader for a long time. */
@@ -200,7 +203,7 @@ public final class ArbiterApi {
     /** Durations of the newest switch's phases in ms, as the leader measured them. */
     public SortedMap<String, Double> phases(String group) {
         List<SwitchView> switches = switches(group);
-        return switches.isEmpty() ? new TreeMap<>() : switches.get(0).phasesMillis();
+        return switches.isEmpty() ? new TreeMap<>() : switches.get(0).times().phasesMillis();
     }
 
     /** Waits until the group meets the condition. */

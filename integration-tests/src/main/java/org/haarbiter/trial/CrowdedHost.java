@@ -415,14 +415,14 @@ final class CrowdedHost implements AutoCloseable {
             }
             Optional<Strike> cause = open.stream()
                     .filter(strike -> strike.server().equals(one.from())
-                            && one.startedWallMillis() - strike.wallMillis() >= 0
-                            && one.startedWallMillis() - strike.wallMillis() < SWITCH_MILLIS)
+                            && one.times().startedWallMillis() - strike.wallMillis() >= 0
+                            && one.times().startedWallMillis() - strike.wallMillis() < SWITCH_MILLIS)
                     .findFirst();
             cause.ifPresent(open::remove);
             if (cause.isEmpty()) {
                 count++;
-                System.out.println("  needless: " + one.group() + " epoch " + one.epoch() + ", " + one.trigger() + ": "
-                        + one.cause());
+                System.out.println("  needless: " + one.group() + " epoch " + one.epoch() + ", "
+                        + one.origin().trigger() + ": " + one.origin().cause());
             }
         }
         return count;

@@ -64,9 +64,7 @@ final class DnsTransferTrial {
                 new TreeMap<>(Map.of(DnsTrialZone.ZONE, open)),
                 new TreeMap<>(Map.of("k1", new SigningKey("k1", "hmac-sha256", SECRET))),
                 usual.rateLimit(),
-                100,
-                100,
-                10_000,
+                new DnsServerSettings.TcpLimits(100, 100, 10_000),
                 "",
                 DnsTrialZone.REGIONS,
                 Files.write(work.resolve("regions"), new DnsTrialZone(40).regionLines()),
@@ -86,7 +84,7 @@ final class DnsTransferTrial {
                         secondary.name() + " as a secondary copies the zone of 4,000 names, signed (AXFR, TSIG)",
                         await(() -> serial(secondary) == 1, secondary, 1));
             }
-            long whole = server.metrics().fullTransfers();
+            long whole = server.metrics().transfers().full();
             for (int i = 1; i <= CHANGES; i++) {
                 contents = contents.next(1 + i)
                         .put("group00001-rw", addresses("10.252.0." + i))
@@ -99,7 +97,7 @@ final class DnsTransferTrial {
                         secondary.name() + " follows " + CHANGES + " changes (NOTIFY)",
                         await(() -> serial(secondary) == last, secondary, last));
             }
-            long again = server.metrics().fullTransfers() - whole;
+            long again = server.metrics().transfers().full() - whole;
             check.accept(
                     "the changes went as changes (IXFR)",
                     again == 0 ? null : again + " whole zones were sent again (must be none)");

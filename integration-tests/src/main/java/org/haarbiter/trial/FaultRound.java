@@ -45,13 +45,8 @@ final class FaultRound {
      * @param outageMillis the longest time without any acknowledged write from the fault on
      * @param longestOutageMillis the outage of the client that was worst off
      * @param wholeMillis the time from the end of the fault until the group was whole again; negative if it isn't whole
-     * @param acknowledged the acknowledged writes of all clients
-     * @param lost the acknowledged writes that are missing on the last primary
-     * @param lostMillis see {@link HistoryCheck.Verdict#lostMillis}
-     * @param twoWritersMillis for how long a former primary went on acknowledging, as clients can prove it
-     * @param readsBack the stale reads, which found less than had been seen before
-     * @param reads the reads of all clients
-     * @param stalestMillis the age of the stalest read
+     * @param writes what became of the writes
+     * @param reads what the reads found
      * @param roles the primary and the leader before the fault
      * @param arbiter what the arbiter did
      * @param notes further remarks
@@ -63,13 +58,8 @@ final class FaultRound {
             double outageMillis,
             double longestOutageMillis,
             double wholeMillis,
-            int acknowledged,
-            int lost,
-            double lostMillis,
-            double twoWritersMillis,
-            int readsBack,
-            int reads,
-            double stalestMillis,
+            Writes writes,
+            Reads reads,
             String roles,
             String arbiter,
             List<String> notes) {
@@ -77,6 +67,25 @@ final class FaultRound {
             broken = List.copyOf(broken);
             notes = List.copyOf(notes);
         }
+
+        /**
+         * What became of the writes.
+         *
+         * @param acknowledged the acknowledged writes of all clients
+         * @param lost the acknowledged writes that are missing on the last primary
+         * @param lostMillis see {@link HistoryCheck.Verdict#lostMillis}
+         * @param twoWritersMillis for how long a former primary went on acknowledging, as clients can prove it
+         */
+        record Writes(int acknowledged, int lost, double lostMillis, double twoWritersMillis) {}
+
+        /**
+         * What the reads found.
+         *
+         * @param back the stale reads, which found less than had been seen before
+         * @param all the reads of all clients
+         * @param stalestMillis the age of the stalest read
+         */
+        record Reads(int back, int all, double stalestMillis) {}
 
         private Result alsoBroken(String sentence) {
             List<String> all = new ArrayList<>(broken);
@@ -88,13 +97,8 @@ final class FaultRound {
                     outageMillis,
                     longestOutageMillis,
                     wholeMillis,
-                    acknowledged,
-                    lost,
-                    lostMillis,
-                    twoWritersMillis,
-                    readsBack,
+                    writes,
                     reads,
-                    stalestMillis,
                     roles,
                     arbiter,
                     notes);
@@ -112,13 +116,13 @@ final class FaultRound {
                     outageMillis,
                     longestOutageMillis,
                     wholeMillis,
-                    acknowledged,
-                    lost,
-                    lostMillis,
-                    twoWritersMillis,
-                    readsBack,
+                    writes.acknowledged(),
+                    writes.lost(),
+                    writes.lostMillis(),
+                    writes.twoWritersMillis(),
+                    reads.back(),
                     reads,
-                    stalestMillis,
+                    reads.stalestMillis(),
                     roles,
                     arbiter);
         }
@@ -271,13 +275,12 @@ final class FaultRound {
                 clients.outageMillis(struckNanos),
                 clients.longestOutageMillis(struckNanos),
                 wholeMillis,
-                verdict.acknowledged(),
-                verdict.lost().size(),
-                verdict.lostMillis(),
-                verdict.twoWritersMillis(),
-                verdict.readsBack().size(),
-                clients.reads().size(),
-                verdict.stalestMillis(),
+                new Result.Writes(
+                        verdict.acknowledged(),
+                        verdict.lost().size(),
+                        verdict.lostMillis(),
+                        verdict.twoWritersMillis()),
+                new Result.Reads(verdict.readsBack().size(), clients.reads().size(), verdict.stalestMillis()),
                 roles,
                 told(switches),
                 notes);
@@ -417,8 +420,8 @@ final class FaultRound {
         return switches.isEmpty()
                 ? "no switch"
                 : switches.stream()
-                        .map(s -> s.kind() + " " + s.from() + " -> " + s.to() + " (" + s.trigger() + ", "
-                                + s.durationMillis() + " ms)")
+                        .map(s -> s.kind() + " " + s.from() + " -> " + s.to() + " ("
+                                + s.origin().trigger() + ", " + s.times().durationMillis() + " ms)")
                         .collect(Collectors.joining(", "));
     }
 

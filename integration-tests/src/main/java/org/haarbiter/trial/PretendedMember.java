@@ -9,16 +9,20 @@ import org.haarbiter.link.LinkLoop;
 import org.haarbiter.link.LinkSettings;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.time.Ticker;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -93,41 +97,20 @@ final class PretendedMember implements LinkClientListener {
                         ++sequence,
                         answered,
                         new Sighting(
-                                group,
-                                name,
-                                site,
-                                "mysql",
-                                PositionKind.MYSQL_GTID,
-                                address,
-                                ServerState.RUNNING,
-                                "",
-                                "boot-1-" + name,
-                                "uuid-" + name,
-                                "8.4.6",
-                                writable,
-                                source,
-                                follows,
-                                follows,
-                                position,
-                                position,
-                                0,
-                                follows ? 10 : -1,
-                                term,
-                                epoch,
-                                sealedEpoch,
-                                fencedEpoch,
-                                openEpoch,
-                                writable ? replicas : 0,
-                                acknowledgers,
-                                0,
-                                true,
+                                new Sighting.Speaker(group, name, site, "mysql", PositionKind.MYSQL_GTID, address),
+                                new ServerStatus(
+                                        ServerState.RUNNING, "", "boot-1-" + name, "uuid-" + name, "8.4.6", writable),
+                                new ReplicationStatus(
+                                        source, follows, follows, position, position, 0, follows ? 10 : -1),
+                                new Sighting.Epochs(term, epoch, sealedEpoch, fencedEpoch, openEpoch),
+                                new Acknowledgements(writable ? replicas : 0, acknowledgers, 0),
+                                new Sighting.Contents(true, false, ""),
                                 100,
                                 new Peering(new Endpoint(address.host(), 7401), peers, epoch, false, -1),
-                                false,
-                                "",
                                 new Guard(Guard.Kind.ALWAYS, 500),
                                 null,
-                                List.of())));
+                                List.of(),
+                                Fitness.UNKNOWN)));
     }
 
     @Override

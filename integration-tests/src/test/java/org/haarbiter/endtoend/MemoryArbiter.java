@@ -97,17 +97,16 @@ final class MemoryArbiter implements AutoCloseable {
                 name,
                 addresses,
                 false,
-                home.resolve("raft"),
-                home.resolve("switches.jsonl"),
+                new MasterSettings.Storage(home.resolve("raft"), home.resolve("switches.jsonl"), 1_000),
                 timing,
-                Policies.of(Policy.LOSSLESS),
-                10_000,
-                WhenArbiterLost.HOLD,
-                5_000,
-                2 * timing.silenceMillis(),
-                Storms.usual(timing.silenceMillis()),
-                Blocking.NONE,
-                1_000,
+                new MasterSettings.Decisions(
+                        Policies.of(Policy.LOSSLESS),
+                        10_000,
+                        WhenArbiterLost.HOLD,
+                        5_000,
+                        2 * timing.silenceMillis(),
+                        Storms.usual(timing.silenceMillis()),
+                        Blocking.NONE),
                 new MasterSettings.Names(
                         "{group}-rw",
                         "{group}-ro",
@@ -116,10 +115,11 @@ final class MemoryArbiter implements AutoCloseable {
                         500,
                         1_000,
                         new Rfc2136Settings("test.", zone, List.of(zone), "key", "hmac-sha256", "c2VjcmV0", 1)),
-                null,
-                tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
-                authority != null,
-                null,
+                new MasterSettings.Security(
+                        null,
+                        tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
+                        authority != null,
+                        null),
                 hooks);
         CollectorRegistry registry = new CollectorRegistry();
         registries.put(name, registry);

@@ -63,7 +63,10 @@ class AgentGuardIT {
     }
 
     private static String agentLost(Arena arena) {
-        return arena.api().await(Arena.GROUP, "is known", LIMIT, g -> true).agentLost();
+        return arena.api()
+                .await(Arena.GROUP, "is known", LIMIT, g -> true)
+                .promise()
+                .agentLost();
     }
 
     /** From an agent that nobody supervises to one that systemd does, and then to another such. */
@@ -77,10 +80,14 @@ class AgentGuardIT {
         systemd.start();
         systemd.await("ready");
         GroupView guarded = arena.api()
-                .await(Arena.GROUP, "is guarded", LIMIT, g -> g.agentLost().startsWith("not lossless, and guarded"));
+                .await(
+                        Arena.GROUP,
+                        "is guarded",
+                        LIMIT,
+                        g -> g.promise().agentLost().startsWith("not lossless, and guarded"));
         String within =
                 "the service manager fences it within " + (systemd.watchdog().toMillis() + 1_000) + " ms";
-        assertThat(guarded.agentLost())
+        assertThat(guarded.promise().agentLost())
                 .contains(within + " of its agent's last sign of life, before its")
                 .contains("less so of ");
         assertThat(Hactl.ended(arena, "why", Arena.GROUP).out())
@@ -134,7 +141,8 @@ class AgentGuardIT {
                         g -> g.phase().equals("steady")
                                 && g.members().stream().noneMatch(m -> m.state().equals("silent"))
                                 && g.members().stream()
-                                        .allMatch(m -> m.name().equals(g.primary()) == (m.openEpoch() == g.epoch())));
+                                        .allMatch(m -> m.name().equals(g.primary())
+                                                == (m.writes().openEpoch() == g.epoch())));
         load.awaitAcknowledged(load.history().ids().size() + 2 * WRITES, LIMIT);
         assertThat(load.history().provenTwoWritersMillis()).isZero();
         System.out.printf(

@@ -128,8 +128,9 @@ class BadInputIT {
                             "is open in spite of DNS",
                             LIMIT,
                             g -> g.members().stream()
-                                    .anyMatch(m ->
-                                            m.role().equals("primary") && m.writable() && m.openEpoch() == g.epoch()));
+                                    .anyMatch(m -> m.role().equals("primary")
+                                            && m.writes().writable()
+                                            && m.writes().openEpoch() == g.epoch()));
         }
         Arena.deleteWorkDirectory(work);
     }

@@ -55,7 +55,7 @@ class DurabilityIT {
                         Arena.GROUP,
                         "has commits wait again",
                         LIMIT,
-                        g -> g.acknowledgers() == 1
+                        g -> g.promise().acknowledgers() == 1
                                 && g.problems().stream().anyMatch(p -> p.contains("somebody made commits wait for 0")));
         assertThat(primary.askRoot("SELECT @@global." + setting))
                 .as(group.problems().toString())
@@ -140,7 +140,12 @@ class DurabilityIT {
             primary.awaitReady(LIMIT);
             arena.makeWhole(LIMIT);
             load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, LIMIT);
-            arena.api().await(Arena.GROUP, "is lossless again", LIMIT, g -> g.acknowledgers() == 1);
+            arena.api()
+                    .await(
+                            Arena.GROUP,
+                            "is lossless again",
+                            LIMIT,
+                            g -> g.promise().acknowledgers() == 1);
         }
         assertThat(load.verify(arena.awaitSteady(LIMIT)))
                 .as("acknowledged writes lost")
@@ -170,7 +175,8 @@ class DurabilityIT {
                         Arena.GROUP,
                         "waits for nobody",
                         LIMIT,
-                        g -> g.durability().equals("bounded to 5000 ms") && g.acknowledgers() == 0);
+                        g -> g.promise().durability().equals("bounded to 5000 ms")
+                                && g.promise().acknowledgers() == 0);
         SqlServer old = arena.awaitSteady(LIMIT);
         old.kill9();
         arena.api()
@@ -181,7 +187,8 @@ class DurabilityIT {
                         g -> !g.primary().equals(old.name()) && g.phase().equals("steady"));
         old.restart();
         set(arena, "lossless");
-        arena.api().await(Arena.GROUP, "is lossless again", LIMIT, g -> g.acknowledgers() == 1);
+        arena.api()
+                .await(Arena.GROUP, "is lossless again", LIMIT, g -> g.promise().acknowledgers() == 1);
     }
 
     private static void set(Arena arena, String durability, String... more) throws Exception {

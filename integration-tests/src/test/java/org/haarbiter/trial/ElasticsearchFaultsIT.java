@@ -259,7 +259,7 @@ class ElasticsearchFaultsIT {
                 HistoryCheck.judge(List.of(old.address(), now.address()), all, List.of(), List.of(), present, true);
         assertThat(verdict.lost()).as("%s: acknowledged and lost", what).isEmpty();
         assertThat(verdict.secondWriters()).as("%s: two writers", what).isEmpty();
-        assertThat(arena.api().switches(Arena.GROUP).get(0).proof()).contains("lossless");
+        assertThat(arena.api().switches(Arena.GROUP).get(0).safety().proof()).contains("lossless");
         time(what + ": nothing is lost, and two writers there were never");
         return now;
     }

@@ -54,7 +54,8 @@ class ElasticsearchIT {
                     FailoverTrial.run(arena, Fault.KILL, FailoverTrial.Client.DNS, WRITES, 2_000_000);
             System.out.println(failover);
             nothingIsLost(failover);
-            assertThat(arena.api().switches(Arena.GROUP).get(0).proof()).contains("lossless");
+            assertThat(arena.api().switches(Arena.GROUP).get(0).safety().proof())
+                    .contains("lossless");
 
             DatabaseServer struck = arena.database(failover.from());
             struck.restart();

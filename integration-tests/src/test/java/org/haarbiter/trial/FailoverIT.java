@@ -53,9 +53,9 @@ class FailoverIT {
                 .orElseThrow();
         assertThat(made.kind()).isEqualTo("failover");
         assertThat(made.outcome()).isEqualTo("completed");
-        assertThat(made.proof()).contains("lossless");
-        assertThat(made.upTo()).isNotEmpty();
-        assertThat(made.phasesMillis())
+        assertThat(made.safety().proof()).contains("lossless");
+        assertThat(made.safety().upTo()).isNotEmpty();
+        assertThat(made.times().phasesMillis())
                 .containsKeys("start_committed", "sealed", "choice_committed", "promoted", "names");
         assertThat(arena.dns().lookUp(arena.writeName()))
                 .as("address of %s", arena.writeName())
@@ -72,10 +72,10 @@ class FailoverIT {
                         LIMIT,
                         g -> g.members().stream()
                                 .anyMatch(m -> m.name().equals(old)
-                                        && !m.writable()
+                                        && !m.writes().writable()
                                         && !m.role().equals("primary")
-                                        && m.openEpoch() == 0));
-        assertThat(group.members().stream().filter(m -> m.openEpoch() == group.epoch()))
+                                        && m.writes().openEpoch() == 0));
+        assertThat(group.members().stream().filter(m -> m.writes().openEpoch() == group.epoch()))
                 .hasSize(1);
     }
 }

@@ -210,8 +210,9 @@ class ImportSentinelIT {
                         CACHE,
                         "misses one agent only",
                         LIMIT,
-                        group -> group.expected() != null
-                                && group.expected()
+                        group -> group.orders().expected() != null
+                                && group.orders()
+                                        .expected()
                                         .awaited()
                                         .equals(List.of(last.address().toString())));
         assertThat(waiting.phase()).isEqualTo("none");
@@ -220,9 +221,9 @@ class ImportSentinelIT {
         process(agents, last).start();
         GroupView adopted = arena.api()
                 .await(CACHE, "is adopted", LIMIT, group -> group.phase().equals("steady"));
-        assertThat(adopted.durability()).isEqualTo("available, priority 3");
+        assertThat(adopted.promise().durability()).isEqualTo("available, priority 3");
         assertThat(adopted.primary()).isEqualTo(member(server(1)));
-        assertThat(adopted.expected()).isNull();
+        assertThat(adopted.orders().expected()).isNull();
         assertThat(arena.api().switches(CACHE))
                 .singleElement()
                 .satisfies(line -> assertThat(line.kind()).isEqualTo("adoption"));

@@ -149,7 +149,7 @@ class ManualActsIT {
                         LIMIT,
                         g -> g.members().stream()
                                 .anyMatch(m -> m.name().equals(old.name())
-                                        && !m.writable()
+                                        && !m.writes().writable()
                                         && ((m.role().equals("replica") && m.healthy()) || ArbiterApi.keptAway(m))));
     }
 
@@ -163,14 +163,18 @@ class ManualActsIT {
                         g -> g.members().stream()
                                 .anyMatch(m -> m.name().equals(old.name())
                                         && m.state().equals("dead")
-                                        && m.leaseEndsMillis() == 0));
+                                        && m.writes().leaseEndsMillis() == 0));
         JsonNode holding = awaitPauseHolds(arena);
         assertThat(holding.get("sentence").asText()).contains(PERSON + "@", reason, "hactl resume");
         Ended why = hactl(arena, "why", Arena.GROUP);
         assertThat(why.code()).as(why.err()).isZero();
         assertThat(why.out()).contains("PAUSED", "holds", PERSON + "@", reason);
         GroupView still = arena.api()
-                .await(Arena.GROUP, "is paused", LIMIT, g -> g.state().equals("paused") || g.pause() != null);
+                .await(
+                        Arena.GROUP,
+                        "is paused",
+                        LIMIT,
+                        g -> g.state().equals("paused") || g.orders().pause() != null);
         assertThat(still.epoch()).isEqualTo(epoch);
         assertThat(still.primary()).isEqualTo(old.name());
         assertThat(still.phase()).isEqualTo("steady");
@@ -237,7 +241,8 @@ class ManualActsIT {
         usage(arena, "nonsense", "nonsense");
         assertThat(epoch(arena)).isEqualTo(epoch);
         assertThat(arena.awaitSteady(LIMIT)).isSameAs(primary);
-        assertThat(arena.api().switches(Arena.GROUP)).noneMatch(s -> s.by().contains(PERSON));
+        assertThat(arena.api().switches(Arena.GROUP))
+                .noneMatch(s -> s.origin().by().contains(PERSON));
     }
 
     /** It ends with this code, and one line on standard error says why. */
@@ -431,10 +436,12 @@ class ManualActsIT {
                                 .anyMatch(m -> m.name().equals(old.name())
                                         && m.role().equals("replica")
                                         && m.healthy()
-                                        && !m.writable()
-                                        && m.receiving()
-                                        && m.applying()
-                                        && m.source().equals(fresh.address().toString())));
+                                        && !m.writes().writable()
+                                        && m.replication().receiving()
+                                        && m.replication().applying()
+                                        && m.replication()
+                                                .source()
+                                                .equals(fresh.address().toString())));
         assertThat(group.primary()).isEqualTo(fresh.name());
         arena.api().awaitWhole(Arena.GROUP, MEMBERS, LIMIT);
     }

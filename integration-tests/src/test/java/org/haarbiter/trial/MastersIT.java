@@ -210,7 +210,7 @@ class MastersIT {
         GroupView group = group();
         assertThat(group.epoch()).isGreaterThan(before.epoch());
         assertThat(group.primary()).isEqualTo(fresh.name()).isNotEqualTo(old.name());
-        assertThat(group.members().stream().filter(m -> m.writable())).hasSize(1);
+        assertThat(group.members().stream().filter(m -> m.writes().writable())).hasSize(1);
         arena.master(leader).start();
         awaitCaughtUp(leader);
         old.restart();
@@ -222,8 +222,10 @@ class MastersIT {
     @Order(5)
     void writesGoOnWithoutAnyMasterWhileThePeersCanBeAsked() throws IOException, SQLException {
         SqlServer primary = arena.awaitSteady(LIMIT);
-        awaitTrue("the primary has its list of peers", () -> group().peers().size() == MEMBERS - 1);
-        ServerProcess peer = arena.agent(group().peers().get(0));
+        awaitTrue(
+                "the primary has its list of peers",
+                () -> group().promise().peers().size() == MEMBERS - 1);
+        ServerProcess peer = arena.agent(group().promise().peers().get(0));
         WriteLoad load = load();
         try (load) {
             load.awaitAcknowledged(RATE, LIMIT);

@@ -195,7 +195,8 @@ class OperationsIT {
                         GROUP,
                         "has switched at its time",
                         LIMIT,
-                        group -> !group.primary().equals(before) && group.scheduled() == null);
+                        group -> !group.primary().equals(before)
+                                && group.orders().scheduled() == null);
     }
 
     private static void aPrimaryIsReplacedAtOnce(Arena arena) throws Exception {
@@ -274,7 +275,7 @@ class OperationsIT {
     private static String siteOf(GroupView group, String member) {
         return group.members().stream()
                 .filter(m -> m.name().equals(member))
-                .map(MemberView::site)
+                .map(member -> member.place().site())
                 .findFirst()
                 .orElseThrow();
     }

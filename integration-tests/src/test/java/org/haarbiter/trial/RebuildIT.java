@@ -51,10 +51,10 @@ class RebuildIT {
                                         Arena.GROUP,
                                         "shows what only " + old.name() + " holds",
                                         LIMIT,
-                                        g -> member(g, old).sealedEpoch() == g.epoch()
+                                        g -> member(g, old).writes().sealedEpoch() == g.epoch()
                                                 && member(g, old).role().equals("away")),
                         old);
-                assertThat(away.writable()).isFalse();
+                assertThat(away.writes().writable()).isFalse();
 
                 Ended refused =
                         Hactl.ended(arena, "rebuild", Arena.GROUP, fresh.name(), "--yes", "--reason", "the wrong one");
@@ -144,7 +144,7 @@ class RebuildIT {
                                         Arena.GROUP,
                                         "has closed " + old.name(),
                                         LIMIT,
-                                        g -> member(g, old).sealedEpoch() == g.epoch()
+                                        g -> member(g, old).writes().sealedEpoch() == g.epoch()
                                                 || member(g, old).state().equals("dead")),
                         old);
                 if (closed.state().equals("dead")) {
@@ -157,7 +157,7 @@ class RebuildIT {
                                     Arena.GROUP,
                                     "has closed " + old.name() + " again",
                                     LIMIT,
-                                    g -> member(g, old).sealedEpoch() == g.epoch());
+                                    g -> member(g, old).writes().sealedEpoch() == g.epoch());
                 }
                 assertThat(Hactl.ended(arena, "group", "show", Arena.GROUP).out())
                         .contains("its log was reset while it took writes");

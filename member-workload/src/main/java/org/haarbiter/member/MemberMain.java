@@ -209,7 +209,8 @@ public final class MemberMain implements Runnable {
         if (settings.groups().isEmpty()) {
             throw new SettingsException(config + ": groups: missing (only 'member feed' needs none)", null);
         }
-        try (Shards shards = new Shards(settings, Math.max(patienceMillis, settings.patienceMillis()));
+        try (Shards shards = new Shards(
+                        settings, Math.max(patienceMillis, settings.access().patienceMillis()));
                 Copies copies = new Copies(settings)) {
             return work.run(settings, shards, new Bindings(shards, MemberServer::unfinished), copies);
         }
@@ -233,7 +234,8 @@ public final class MemberMain implements Runnable {
             throw wrong("--audit-every " + auditSeconds + " (must be 1 or more)");
         }
         return with(0, (settings, shards, bindings, copies) -> {
-            try (RocketStream stream = settings.stream() == null ? null : new RocketStream(settings.stream());
+            try (RocketStream stream =
+                            settings.copies().stream() == null ? null : new RocketStream(settings.copies().stream());
                     Upkeep upkeep = new Upkeep(settings, shards, bindings, copies, stream);
                     MemberServer server = new MemberServer(settings, shards, bindings, copies, upkeep);
                     Governance governance = new Governance(
@@ -281,7 +283,7 @@ public final class MemberMain implements Runnable {
             throw wrong("--stream local (feed reads a broker's stream; 'member serve --stream local' needs no feed)");
         }
         MemberSettings settings = settings();
-        MemberSettings.Stream from = settings.stream();
+        MemberSettings.Stream from = settings.copies().stream();
         if (from == null) {
             throw new SettingsException(config + ": stream: missing (must say where the messages are)", null);
         }
@@ -342,17 +344,17 @@ public final class MemberMain implements Runnable {
         return patiently((settings, shards, bindings, copies) -> {
             List<Shard> all = settings.shards().shards();
             withEach(all, shards::check);
-            if (settings.stream() != null) {
-                try (RocketStream stream = new RocketStream(settings.stream())) {
+            if (settings.copies().stream() != null) {
+                try (RocketStream stream = new RocketStream(settings.copies().stream())) {
                     stream.create();
                 }
             }
             for (Copy copy : copies.all().values()) {
-                if (copy instanceof SearchCluster cluster && settings.search() != null) {
+                if (copy instanceof SearchCluster cluster && settings.copies().search() != null) {
                     cluster.create(
                             "members",
-                            settings.search().shards(),
-                            settings.search().shardsOfANode());
+                            settings.copies().search().shards(),
+                            settings.copies().search().shardsOfANode());
                 }
             }
             withEach(all, shard -> shards.apply(shard, statements));
@@ -447,7 +449,9 @@ public final class MemberMain implements Runnable {
         if (plant != null) {
             // Wrong settings are to show before the load, not after it.
             MemberSettings given = settings();
-            if (plant == Damage.Kind.STALE && given.caches().isEmpty() && given.search() == null) {
+            if (plant == Damage.Kind.STALE
+                    && given.copies().caches().isEmpty()
+                    && given.copies().search() == null) {
                 throw wrong("--plant stale (needs 'caches' or 'search' in the settings)");
             }
         }

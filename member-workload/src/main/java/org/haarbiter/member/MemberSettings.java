@@ -23,17 +23,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param listen where the service takes requests
  * @param names the host names by which clients ask the service, beside addresses; in lower case
- * @param dns the DNS servers that know the groups' names; empty for the system's servers
- * @param credentials the credentials of the account on all groups
- * @param ca the authority that issued the certificates of the groups' servers; null if servers aren't verified
- * @param patienceMillis how long a request may wait for a group that fails over
- * @param connections the most connections to each group; more requests wait for their turn
+ * @param access how the service reaches the groups
  * @param groups the groups, by their names in this file; empty if only copies are fed
  * @param shards the map from each key to its group and schema
- * @param centre the centre that this service is in; empty if there are no caches
- * @param caches the caches, by centre; may be empty
- * @param search null where there are no search clusters
- * @param stream null where the service brings changes to the copies itself
+ * @param copies where the copies of members are kept
  * @param limits how often the service may be asked
  * @param callers the callers, by the name that they give
  * @param usual the thresholds beyond which an audit makes a report
@@ -41,20 +34,48 @@ import org.jspecify.annotations.Nullable;
 public record MemberSettings(
         Endpoint listen,
         List<String> names,
-        List<Endpoint> dns,
-        Credentials credentials,
-        @Nullable Path ca,
-        int patienceMillis,
-        int connections,
+        Access access,
         Map<String, Group> groups,
         ShardMap shards,
-        String centre,
-        Map<String, Cache> caches,
-        @Nullable Search search,
-        @Nullable Stream stream,
+        CopyTargets copies,
         Limits limits,
         Map<String, Caller> callers,
         Usual usual) {
+    /**
+     * How the service reaches the groups.
+     *
+     * @param dns the DNS servers that know the groups' names; empty for the system's servers
+     * @param credentials the credentials of the account on all groups
+     * @param ca the authority that issued the certificates of the groups' servers; null if servers aren't verified
+     * @param patienceMillis how long a request may wait for a group that fails over
+     * @param connections the most connections to each group; more requests wait for their turn
+     */
+    public record Access(
+            List<Endpoint> dns,
+            Credentials credentials,
+            @Nullable Path ca,
+            int patienceMillis,
+            int connections) {
+        /** Copies the list. */
+        public Access {
+            dns = List.copyOf(dns);
+        }
+    }
+
+    /**
+     * Where the copies of members are kept.
+     *
+     * @param centre the centre that this service is in; empty if there are no caches
+     * @param caches the caches, by centre; may be empty
+     * @param search null where there are no search clusters
+     * @param stream null where the service brings changes to the copies itself
+     */
+    public record CopyTargets(
+            String centre,
+            Map<String, Cache> caches,
+            @Nullable Search search,
+            @Nullable Stream stream) {}
+
     /** The stream's name in the outbox. */
     public static final String STREAM = "stream";
 
@@ -70,17 +91,10 @@ public record MemberSettings(
         return new MemberSettings(
                 listen,
                 names,
-                dns,
-                credentials,
-                ca,
-                patienceMillis,
-                connections,
+                access,
                 groups,
                 shards,
-                centre,
-                caches,
-                search,
-                null,
+                new CopyTargets(copies.centre(), copies.caches(), copies.search(), null),
                 limits,
                 callers,
                 usual);
@@ -167,13 +181,13 @@ public record MemberSettings(
 
     /** The outlets that must hear of each change: the stream, or each copy if there is no stream. */
     public List<String> outlets() {
-        if (stream != null) {
+        if (copies.stream() != null) {
             return List.of(STREAM);
         }
         List<String> names = new ArrayList<>();
-        caches.keySet().forEach(centre -> names.add(cacheName(centre)));
-        if (search != null) {
-            search.clusters().keySet().forEach(cluster -> names.add(clusterName(cluster)));
+        copies.caches().keySet().forEach(centre -> names.add(cacheName(centre)));
+        if (copies.search() != null) {
+            copies.search().clusters().keySet().forEach(cluster -> names.add(clusterName(cluster)));
         }
         return names;
     }
@@ -256,17 +270,19 @@ public record MemberSettings(
                 root.strings("names", 0, 99, HOST, "host names").stream()
                         .map(name -> name.toLowerCase(Locale.ROOT))
                         .toList(),
-                root.endpoints("dns", 0, 9),
-                feedsOnly ? new Credentials("?", "?") : credentials(root),
-                root.has("ca-file") ? root.path("ca-file") : null,
-                root.intAt("patience-millis", 2_000, 0, 60_000),
-                root.intAt("connections", 24, 2, 100),
+                new Access(
+                        root.endpoints("dns", 0, 9),
+                        feedsOnly ? new Credentials("?", "?") : credentials(root),
+                        root.has("ca-file") ? root.path("ca-file") : null,
+                        root.intAt("patience-millis", 2_000, 0, 60_000),
+                        root.intAt("connections", 24, 2, 100)),
                 Collections.unmodifiableMap(groups),
                 new ShardMap(buckets),
-                centre,
-                Collections.unmodifiableMap(caches),
-                root.has("search") ? search(root.section("search")) : null,
-                root.has("stream") ? stream(root.section("stream")) : null,
+                new CopyTargets(
+                        centre,
+                        Collections.unmodifiableMap(caches),
+                        root.has("search") ? search(root.section("search")) : null,
+                        root.has("stream") ? stream(root.section("stream")) : null),
                 new Limits(
                         limits.intAt("all", 5_000, 1, MOST_RATE),
                         limits.intAt("others", 5_000, 1, MOST_RATE),

@@ -48,7 +48,7 @@ class MemberSettingsTest {
                 .contains(new Shard("000", "member_0"), new Shard("999", "member_0"));
         assertThat(requireNonNull(settings.groups().get("042")).writes()).hasToString("members-042-rw.db.example:3306");
         assertThat(settings.outlets()).containsExactly(MemberSettings.STREAM);
-        assertThat(requireNonNull(settings.search()).clusters()).hasSize(3);
+        assertThat(requireNonNull(settings.copies().search()).clusters()).hasSize(3);
         assertThat(requireNonNull(settings.callers().get("marketing")).search())
                 .hasToString("marketing.db.example:9200");
     }
@@ -60,7 +60,7 @@ class MemberSettingsTest {
                 search: {index: orders-1, clusters: {north: {nodes: ["127.0.0.1:9200"]}}}
                 """);
         assertThat(settings.groups()).isEmpty();
-        assertThat(requireNonNull(settings.stream()).topic()).isEqualTo("orders");
+        assertThat(requireNonNull(settings.copies().stream()).topic()).isEqualTo("orders");
     }
 
     @Test

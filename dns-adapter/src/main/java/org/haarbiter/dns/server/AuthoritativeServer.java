@@ -239,14 +239,14 @@ public final class AuthoritativeServer implements AutoCloseable {
             connectionsByClient.computeIfPresent(
                     client.getAddress(), (address, count) -> count == 1 ? null : count - 1);
         });
-        if (all > settings.maxConnections() || ofClient > settings.maxConnectionsPerClient()) {
+        if (all > settings.tcp().maxConnections() || ofClient > settings.tcp().maxConnectionsPerClient()) {
             metrics.tcpRefused.increment();
             warnings.warn(
                     Warnings.Kind.REFUSED_CONNECTION,
                     () -> "TCP connection of " + client + " refused: " + all + " are open (max-connections "
-                            + settings.maxConnections() + "), " + ofClient
+                            + settings.tcp().maxConnections() + "), " + ofClient
                             + " of this client (max-connections-per-client "
-                            + settings.maxConnectionsPerClient() + ")");
+                            + settings.tcp().maxConnectionsPerClient() + ")");
             channel.close();
             return;
         }

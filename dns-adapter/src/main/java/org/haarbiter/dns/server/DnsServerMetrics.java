@@ -78,18 +78,9 @@ public final class DnsServerMetrics {
      * @param unanswerable packets without a whole header, and responses that came unasked: neither gets an answer
      * @param malformed queries that were answered by FORMERR, and TCP messages too long to be one
      * @param truncated responses that didn't fit into a packet, so that the client must come by TCP
-     * @param rateSlipped responses in whose stead the rate limit sent an empty, truncated one
-     * @param rateDropped responses that the rate limit held back
-     * @param overloadDropped packets that weren't looked at, or not answered, because a queue was full
-     * @param sendFailures responses that the kernel didn't take
-     * @param tcpRefused connections closed at once because there were too many
-     * @param fullTransfers zones sent as a whole
-     * @param incrementalTransfers changes of a zone sent
-     * @param failedTransfers transfers that began and didn't come to their end
-     * @param refusedTransfers transfers that weren't allowed
+     * @param dropped the queries and responses that a limit or a fault held back
+     * @param transfers the transfers of zones, and the notifications that set them off
      * @param badSignatures queries with an unknown key, a wrong signature or a wrong time
-     * @param notifiesSent notifications sent, repetitions included
-     * @param notifyFailures notifications that a secondary didn't acknowledge in all attempts, or refused
      * @param defects queries without an answer because of a defect of this program
      */
     public record Snapshot(
@@ -99,19 +90,35 @@ public final class DnsServerMetrics {
             long unanswerable,
             long malformed,
             long truncated,
-            long rateSlipped,
-            long rateDropped,
-            long overloadDropped,
-            long sendFailures,
-            long tcpRefused,
-            long fullTransfers,
-            long incrementalTransfers,
-            long failedTransfers,
-            long refusedTransfers,
+            Dropped dropped,
+            Transfers transfers,
             long badSignatures,
-            long notifiesSent,
-            long notifyFailures,
-            long defects) {}
+            long defects) {
+        /**
+         * The queries and responses that a limit or a fault held back.
+         *
+         * @param rateSlipped responses in whose stead the rate limit sent an empty, truncated one
+         * @param rateDropped responses that the rate limit held back
+         * @param overloadDropped packets that weren't looked at, or not answered, because a queue was full
+         * @param sendFailures responses that the kernel didn't take
+         * @param tcpRefused connections closed at once because there were too many
+         */
+        public record Dropped(
+                long rateSlipped, long rateDropped, long overloadDropped, long sendFailures, long tcpRefused) {}
+
+        /**
+         * The transfers of zones, and the notifications that set them off.
+         *
+         * @param full zones sent as a whole
+         * @param incremental changes of a zone sent
+         * @param failed transfers that began and didn't come to their end
+         * @param refused transfers that weren't allowed
+         * @param notifiesSent notifications sent, repetitions included
+         * @param notifyFailures notifications that a secondary didn't acknowledge in all attempts, or refused
+         */
+        public record Transfers(
+                long full, long incremental, long failed, long refused, long notifiesSent, long notifyFailures) {}
+    }
 
     /** Reads all counts. */
     public Snapshot snapshot() {
@@ -129,18 +136,20 @@ public final class DnsServerMetrics {
                 unanswerable.sum(),
                 malformed.sum(),
                 truncated.sum(),
-                rateSlipped.sum(),
-                rateDropped.sum(),
-                overloadDropped.sum(),
-                sendFailures.sum(),
-                tcpRefused.sum(),
-                fullTransfers.sum(),
-                incrementalTransfers.sum(),
-                failedTransfers.sum(),
-                refusedTransfers.sum(),
+                new Snapshot.Dropped(
+                        rateSlipped.sum(),
+                        rateDropped.sum(),
+                        overloadDropped.sum(),
+                        sendFailures.sum(),
+                        tcpRefused.sum()),
+                new Snapshot.Transfers(
+                        fullTransfers.sum(),
+                        incrementalTransfers.sum(),
+                        failedTransfers.sum(),
+                        refusedTransfers.sum(),
+                        notifiesSent.sum(),
+                        notifyFailures.sum()),
                 badSignatures.sum(),
-                notifiesSent.sum(),
-                notifyFailures.sum(),
                 defects.sum());
     }
 }

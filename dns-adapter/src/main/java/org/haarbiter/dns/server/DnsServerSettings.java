@@ -30,9 +30,7 @@ import org.xbill.DNS.Address;
  * @param zones the zones that the server answers for, by name in lower case with a final dot
  * @param keys the signing keys, by name
  * @param rateLimit how many responses go out by UDP
- * @param maxConnections the most TCP connections, 1 to 100,000
- * @param maxConnectionsPerClient the most TCP connections from one address, 1 to {@code maxConnections}
- * @param idleMillis the time after which a TCP connection without a query is closed, 100 to 600,000
+ * @param tcp the limits of connections by TCP
  * @param cookieSecret 16 bytes as 32 hexadecimal digits, the same for all servers of one address; empty for a random secret
  * @param regions the regions that answers may differ by
  * @param regionsFile lines of {@code NETWORK REGION}; null where no answers differ by region
@@ -45,9 +43,7 @@ public record DnsServerSettings(
         SortedMap<String, Zone> zones,
         SortedMap<String, SigningKey> keys,
         RateLimit rateLimit,
-        int maxConnections,
-        int maxConnectionsPerClient,
-        int idleMillis,
+        TcpLimits tcp,
         String cookieSecret,
         List<String> regions,
         @Nullable Path regionsFile,
@@ -128,9 +124,14 @@ public record DnsServerSettings(
         List<String> mistakes = new ArrayList<>();
         checkListen(listen, mistakes);
         range("threads", threads, 1, 64, mistakes);
-        range("max-connections", maxConnections, 1, 100_000, mistakes);
-        range("max-connections-per-client", maxConnectionsPerClient, 1, Math.max(1, maxConnections), mistakes);
-        range("idle-millis", idleMillis, 100, 600_000, mistakes);
+        range("max-connections", tcp.maxConnections(), 1, 100_000, mistakes);
+        range(
+                "max-connections-per-client",
+                tcp.maxConnectionsPerClient(),
+                1,
+                Math.max(1, tcp.maxConnections()),
+                mistakes);
+        range("idle-millis", tcp.idleMillis(), 100, 600_000, mistakes);
         range("rate-limit responses-per-second", rateLimit.responsesPerSecond(), 0, 1_000_000, mistakes);
         range("rate-limit slip", rateLimit.slip(), 0, 100, mistakes);
         if (serverId.getBytes(StandardCharsets.UTF_8).length > MAX_SERVER_ID_BYTES) {
@@ -146,6 +147,15 @@ public record DnsServerSettings(
             throw new IllegalArgumentException(String.join("\n", mistakes));
         }
     }
+
+    /**
+     * The limits of connections by TCP.
+     *
+     * @param maxConnections the most TCP connections, 1 to 100,000
+     * @param maxConnectionsPerClient the most TCP connections from one address, 1 to {@code maxConnections}
+     * @param idleMillis the time after which a TCP connection without a query is closed, 100 to 600,000
+     */
+    public record TcpLimits(int maxConnections, int maxConnectionsPerClient, int idleMillis) {}
 
     private static <V> SortedMap<String, V> copy(Map<String, V> map) {
         TreeMap<String, V> copy = new TreeMap<>();
@@ -245,9 +255,7 @@ public record DnsServerSettings(
                 closed,
                 new TreeMap<>(),
                 RateLimit.USUAL,
-                1_000,
-                100,
-                10_000,
+                new TcpLimits(1_000, 100, 10_000),
                 "",
                 List.of(),
                 null,
@@ -276,9 +284,11 @@ public record DnsServerSettings(
                             rate.intAt("responses-per-second", RateLimit.USUAL.responsesPerSecond(), 0, 1_000_000),
                             rate.intAt("slip", RateLimit.USUAL.slip(), 0, 100),
                             networks(rate, "exempt", List.of())),
-                    maxConnections,
-                    section.intAt("max-connections-per-client", Math.min(100, maxConnections), 1, maxConnections),
-                    section.intAt("idle-millis", 10_000, 100, 600_000),
+                    new TcpLimits(
+                            maxConnections,
+                            section.intAt(
+                                    "max-connections-per-client", Math.min(100, maxConnections), 1, maxConnections),
+                            section.intAt("idle-millis", 10_000, 100, 600_000)),
                     cookieSecret(section),
                     section.strings("regions", 0, MAX_REGIONS, Section.NAME, "a region's name"),
                     regional ? section.path("regions-file") : null,

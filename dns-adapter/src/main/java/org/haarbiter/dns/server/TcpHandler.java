@@ -62,7 +62,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     @Override
     public void channelActive(ChannelHandlerContext context) {
         lastNanos = ticker.nanos();
-        closeWhenIdle(context, serving.settings().idleMillis());
+        closeWhenIdle(context, serving.settings().tcp().idleMillis());
         context.fireChannelActive();
     }
 
@@ -74,7 +74,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         idle = context.executor()
                 .schedule(
                         () -> {
-                            long leftMillis = serving.settings().idleMillis()
+                            long leftMillis = serving.settings().tcp().idleMillis()
                                     - TimeUnit.NANOSECONDS.toMillis(ticker.nanos() - lastNanos);
                             if (leftMillis > 0 || underWay > 0) {
                                 closeWhenIdle(context, Math.max(1, leftMillis));

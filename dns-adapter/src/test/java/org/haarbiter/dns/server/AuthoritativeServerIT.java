@@ -111,9 +111,12 @@ class AuthoritativeServerIT {
         await("both have the last change", contents.serial());
         sameEverywhere();
         DnsServerMetrics.Snapshot after = server.metrics();
-        assertThat(after.fullTransfers()).as("no whole zone was sent again").isEqualTo(before.fullTransfers());
-        assertThat(after.incrementalTransfers() - before.incrementalTransfers()).isGreaterThanOrEqualTo(2);
-        assertThat(after.failedTransfers()).isZero();
+        assertThat(after.transfers().full())
+                .as("no whole zone was sent again")
+                .isEqualTo(before.transfers().full());
+        assertThat(after.transfers().incremental() - before.transfers().incremental())
+                .isGreaterThanOrEqualTo(2);
+        assertThat(after.transfers().failed()).isZero();
         assertThat(after.badSignatures()).isZero();
         Played.await(
                 "the server knows that they have it",

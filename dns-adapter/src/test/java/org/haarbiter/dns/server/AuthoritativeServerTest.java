@@ -381,9 +381,7 @@ class AuthoritativeServerTest {
                 usual.zones(),
                 usual.keys(),
                 usual.rateLimit(),
-                2,
-                2,
-                100,
+                new DnsServerSettings.TcpLimits(2, 2, 100),
                 "",
                 List.of(),
                 null,
@@ -400,7 +398,7 @@ class AuthoritativeServerTest {
                 assertThat(idle.getInputStream().read()).isEqualTo(-1);
                 assertThat(dribbling.getInputStream().read()).isEqualTo(-1);
             }
-            assertThat(own.metrics().tcpRefused()).isEqualTo(1);
+            assertThat(own.metrics().dropped().tcpRefused()).isEqualTo(1);
         }
     }
 

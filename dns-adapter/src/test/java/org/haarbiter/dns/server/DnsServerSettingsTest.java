@@ -44,9 +44,9 @@ class DnsServerSettingsTest {
         assertThat(settings.threads()).isEqualTo(1);
         assertThat(settings.rateLimit().responsesPerSecond()).isEqualTo(5_000);
         assertThat(settings.rateLimit().slip()).isEqualTo(2);
-        assertThat(settings.maxConnections()).isEqualTo(1_000);
-        assertThat(settings.maxConnectionsPerClient()).isEqualTo(100);
-        assertThat(settings.idleMillis()).isEqualTo(10_000);
+        assertThat(settings.tcp().maxConnections()).isEqualTo(1_000);
+        assertThat(settings.tcp().maxConnectionsPerClient()).isEqualTo(100);
+        assertThat(settings.tcp().idleMillis()).isEqualTo(10_000);
         assertThat(settings.clientSubnetFrom()).isEqualTo(DnsServerSettings.EVERYBODY);
     }
 
@@ -151,9 +151,7 @@ class DnsServerSettingsTest {
                         new TreeMap<>(),
                         new TreeMap<>(),
                         new DnsServerSettings.RateLimit(-1, 0, List.of()),
-                        0,
-                        5,
-                        50,
+                        new DnsServerSettings.TcpLimits(0, 5, 50),
                         "xyz",
                         List.of("north", "north", "a b"),
                         null,

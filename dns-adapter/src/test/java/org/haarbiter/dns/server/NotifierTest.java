@@ -119,7 +119,7 @@ class NotifierTest {
         assertThat(state().acknowledgedSerial()).isEqualTo(1);
         reply(second, Rcode.NOERROR, true);
         Played.await("it is acknowledged", () -> state().acknowledgedSerial() == 3);
-        assertThat(server.metrics().notifiesSent()).isEqualTo(2);
+        assertThat(server.metrics().transfers().notifiesSent()).isEqualTo(2);
     }
 
     @Test
@@ -140,7 +140,7 @@ class NotifierTest {
     void aRefusalIsCounted() throws IOException {
         server.serve(Played.zone(1));
         reply(hear(), Rcode.REFUSED, false);
-        Played.await("it is counted", () -> server.metrics().notifyFailures() == 1);
+        Played.await("it is counted", () -> server.metrics().transfers().notifyFailures() == 1);
         server.serve(Played.zone(2));
         assertThat(hear().serial()).as("the next change is told").isEqualTo(2);
     }

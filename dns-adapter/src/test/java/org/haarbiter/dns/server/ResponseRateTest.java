@@ -101,7 +101,7 @@ class ResponseRateTest {
                             new CookieOption(mine, cookie.getServerCookie().orElseThrow())),
                     Section.ADDITIONAL);
             assertThat(Played.ask(address, proven).getSection(Section.ANSWER)).hasSize(1);
-            assertThat(server.metrics().rateSlipped()).isPositive();
+            assertThat(server.metrics().dropped().rateSlipped()).isPositive();
         }
     }
 }

@@ -123,7 +123,7 @@ class TransferTest {
                 .mapToLong(set -> set.usual().size())
                 .sum();
         assertThat(records).hasSize((int) sets + 4);
-        assertThat(server.metrics().fullTransfers()).isEqualTo(1);
+        assertThat(server.metrics().transfers().full()).isEqualTo(1);
     }
 
     @Test
@@ -163,7 +163,7 @@ class TransferTest {
                 .hasSize(3);
         assertThat(texts(deltas.get(2).deletes)).hasSize(3);
         assertThat(texts(deltas.get(2).adds)).hasSize(1);
-        assertThat(server.metrics().incrementalTransfers()).isEqualTo(1);
+        assertThat(server.metrics().transfers().incremental()).isEqualTo(1);
 
         assertThat(incremental(102).getIXFR()).hasSize(1);
         assertThat(incremental(103).isCurrent()).isTrue();
@@ -228,8 +228,8 @@ class TransferTest {
         assertThatThrownBy(() -> whole(key("k2.", Played.SECRET, TSIG.HMAC_SHA512, Clock.systemUTC())))
                 .isInstanceOf(ZoneTransferException.class)
                 .hasMessageContaining("REFUSED");
-        assertThat(server.metrics().refusedTransfers()).isEqualTo(2);
-        assertThat(server.metrics().fullTransfers()).isZero();
+        assertThat(server.metrics().transfers().refused()).isEqualTo(2);
+        assertThat(server.metrics().transfers().full()).isZero();
     }
 
     @Test
@@ -363,7 +363,8 @@ class TransferTest {
                 sockets.add(deaf());
                 sockets.get(i).getOutputStream().write(many.array());
             }
-            Played.await("one of them is closed", () -> server.metrics().sendFailures() > 0);
+            Played.await(
+                    "one of them is closed", () -> server.metrics().dropped().sendFailures() > 0);
             assertThat(new Message(Played.askTcp(address, query)).getSection(Section.ANSWER))
                     .hasSize(180);
         } finally {
@@ -398,7 +399,9 @@ class TransferTest {
             assertThat(new Message(Played.askTcp(address, signed.toWire())).getSection(Section.ANSWER))
                     .hasSize(1);
         }
-        Played.await("the broken transfer is told", () -> server.metrics().failedTransfers() == 1);
-        assertThat(server.metrics().fullTransfers()).isZero();
+        Played.await(
+                "the broken transfer is told",
+                () -> server.metrics().transfers().failed() == 1);
+        assertThat(server.metrics().transfers().full()).isZero();
     }
 }

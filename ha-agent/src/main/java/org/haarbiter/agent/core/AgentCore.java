@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Traits;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -27,6 +28,7 @@ public final class AgentCore {
     public static final String LOST = "lost";
 
     private final Identity identity;
+    private final Sighting.Speaker speaker;
     private final Traits traits;
     private final Clocks clocks;
     private final long session;
@@ -77,6 +79,13 @@ public final class AgentCore {
             String wholeInstance,
             long nowNanos) {
         this.identity = identity;
+        this.speaker = new Sighting.Speaker(
+                identity.group(),
+                identity.member(),
+                identity.site(),
+                traits.name(),
+                traits.positionKind(),
+                identity.address());
         this.traits = traits;
         this.clocks = new Clocks(limits);
         this.session = session;
@@ -460,43 +469,23 @@ public final class AgentCore {
         Hold hold = steps.hold();
         // Also before a look has told that it began: what it holds is worth nothing any more.
         boolean rebuilding = server.rebuilding() || steps.rebuilding(wish);
+        String detail =
+                server.state() == ServerState.DEAD && server.detail().isEmpty() ? deathEvidence : server.detail();
         return new Sighting(
-                identity.group(),
-                identity.member(),
-                identity.site(),
-                traits.name(),
-                traits.positionKind(),
-                identity.address(),
-                server.state(),
-                server.state() == ServerState.DEAD
-                                && !deathEvidence.isEmpty()
-                                && server.detail().isEmpty()
-                        ? deathEvidence
-                        : server.detail(),
-                server.instance(),
-                server.serverId(),
-                server.version(),
-                server.writable() || hold.openEpoch() > 0,
-                server.source(),
-                server.receiving(),
-                server.applying(),
-                server.received(),
-                server.applied(),
-                server.lagMillis(),
-                server.sourceHeardMillis(),
-                dialogue.term(),
-                wish == null ? 0 : wish.epoch(),
-                hold.sealedEpoch(),
-                hold.fencedEpoch(),
-                hold.openEpoch(),
-                server.acknowledgers(),
-                steps.acknowledgersRequired(server, seenNanos),
-                server.waitingMillis(),
-                history.complete() && !rebuilding,
+                speaker,
+                server.server().in(server.state(), detail).withWritable(server.writable() || hold.openEpoch() > 0),
+                server.replication(),
+                new Sighting.Epochs(
+                        dialogue.term(),
+                        wish == null ? 0 : wish.epoch(),
+                        hold.sealedEpoch(),
+                        hold.fencedEpoch(),
+                        hold.openEpoch()),
+                new Acknowledgements(
+                        server.acknowledgers(), steps.acknowledgersRequired(server, seenNanos), server.waitingMillis()),
+                new Sighting.Contents(history.complete() && !rebuilding, rebuilding, surplus),
                 identity.electable() && !rebuilding ? server.priority() : 0,
                 promises.peering(wish, clocks.nanos()),
-                rebuilding,
-                surplus,
                 Guard.NONE,
                 server.node(),
                 problems,

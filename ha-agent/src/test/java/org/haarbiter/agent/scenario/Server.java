@@ -5,10 +5,13 @@ import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.scenario.Line;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
 /** What the engine sees of the scripted server. A setting stays until another line changes it. */
@@ -86,23 +89,17 @@ final class Server {
             return Observation.unseen(ServerState.UNKNOWN, detail, "");
         }
         return new Observation(
-                state,
-                detail,
-                instance(),
-                "server-of-db1",
-                "1",
-                writable,
-                source,
-                receiving,
-                applying,
-                received,
-                applied.isEmpty() ? received : applied,
-                lagMillis,
-                receiving ? 0 : -1,
-                attached,
-                required,
+                new ServerStatus(state, detail, instance(), "server-of-db1", "1", writable),
+                new ReplicationStatus(
+                        source,
+                        receiving,
+                        applying,
+                        received,
+                        applied.isEmpty() ? received : applied,
+                        lagMillis,
+                        receiving ? 0 : -1),
+                new Acknowledgements(attached, required, -1),
                 acknowledging,
-                -1,
                 List.of(),
                 rebuilding,
                 Observation.USUAL_PRIORITY,

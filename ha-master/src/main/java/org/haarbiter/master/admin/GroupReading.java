@@ -107,7 +107,8 @@ final class GroupReading {
         for (String member : memberNames) {
             MemberView read = member(member);
             members.add(read);
-            Pause downtime = group == null ? null : group.downtimes().get(member);
+            Pause downtime =
+                    group == null ? null : group.maintenance().downtimes().get(member);
             if (downtime == null) {
                 read.problems().forEach(problem -> ofMembers.add(member + ": " + problem));
             } else {
@@ -138,20 +139,22 @@ final class GroupReading {
         long lag = -1;
         for (MemberView member : members) {
             if (member.role().equals("replica") && !member.state().equals("silent")) {
-                lag = Math.max(lag, member.lagMillis());
+                lag = Math.max(lag, member.replication().lagMillis());
             }
         }
         return new GroupSummary(
                 name,
                 engine(),
                 state.word(),
-                primary,
-                group == null ? "" : group.primaryMember().address().toString(),
-                group == null ? "" : group.primaryMember().site(),
+                new GroupSummary.Writer(
+                        primary,
+                        group == null ? "" : group.primaryMember().address().toString(),
+                        group == null ? "" : group.primaryMember().site()),
                 group == null ? 0 : group.epoch(),
-                members.size() + view.awaited().size(),
-                (int) members.stream().filter(MemberView::healthy).count(),
-                lag,
+                new GroupSummary.Health(
+                        members.size() + view.awaited().size(),
+                        (int) members.stream().filter(MemberView::healthy).count(),
+                        lag),
                 names.state(),
                 texts(view.awaited()),
                 problems().stream()
@@ -165,25 +168,30 @@ final class GroupReading {
                 name,
                 engine(),
                 state.word(),
-                group == null ? 0 : group.epoch(),
-                group == null ? "none" : phaseWord(group.phase()),
-                phaseDetail(),
-                group == null ? 0 : millis(view.nowNanos() - view.remembered().phaseSinceNanos()),
+                new GroupView.Stage(
+                        group == null ? 0 : group.epoch(),
+                        group == null ? "none" : phaseWord(group.phase()),
+                        phaseDetail(),
+                        group == null
+                                ? 0
+                                : millis(view.nowNanos() - view.remembered().phaseSinceNanos())),
                 group == null ? "" : group.primary(),
-                group == null ? "" : group.policy().words(group.positionKind()),
-                unit(),
-                group == null ? "" : group.positionKind().acknowledgement(group.acknowledgers()),
-                group == null ? 0 : group.acknowledgers(),
-                group == null ? 0 : group.acknowledgersWanted(),
-                group == null ? List.of() : List.copyOf(group.peers()),
-                group == null ? "" : agentLost(group),
-                expected(),
-                Views.pause(pause(), whatIsPaused()),
-                group == null ? null : settings(group),
+                new GroupView.Promise(
+                        group == null ? "" : group.policy().words(group.positionKind()),
+                        unit(),
+                        group == null ? "" : group.positionKind().acknowledgement(group.acknowledgers()),
+                        group == null ? 0 : group.acknowledgers(),
+                        group == null ? 0 : group.acknowledgersWanted(),
+                        group == null ? List.of() : List.copyOf(group.peers()),
+                        group == null ? "" : agentLost(group)),
+                new GroupView.Orders(
+                        expected(),
+                        Views.pause(pause(), whatIsPaused()),
+                        group == null ? null : settings(group),
+                        scheduled()),
                 members,
                 names,
                 problems(),
-                scheduled(),
                 readiness == null ? null : view(readiness));
     }
 
@@ -193,7 +201,8 @@ final class GroupReading {
     }
 
     private @Nullable ScheduledView scheduled() {
-        Orders.Scheduled order = group == null ? null : group.orders().switchover();
+        Orders.Scheduled order =
+                group == null ? null : group.maintenance().orders().switchover();
         return order == null
                 ? null
                 : new ScheduledView(
@@ -203,7 +212,7 @@ final class GroupReading {
     private static GroupSettings settings(Group group) {
         Policy policy = group.policy();
         List<ClassChange> classes = new ArrayList<>();
-        group.classes().forEach((name, rule) -> {
+        group.names().classes().forEach((name, rule) -> {
             if (!rule.equals(TrafficClass.REMOVED)) {
                 classes.add(new ClassChange(
                         name, Views.word(rule.follows()), List.copyOf(rule.pins()), Views.word(rule.fallBack())));
@@ -395,7 +404,8 @@ final class GroupReading {
 
     /** The number of replicas that have had no agent for a while. Only for a primary that doesn't wait for its replicas. */
     private int strangers(Group adopted, Heard open) {
-        long sinceNanos = Math.max(open.attachedNanos(), view.remembered().phaseSinceNanos());
+        long sinceNanos =
+                Math.max(open.since().attachedNanos(), view.remembered().phaseSinceNanos());
         if (!adopted.positionKind().refusesWithoutReplicas() || millis(view.nowNanos() - sinceNanos) < STRANGE_MILLIS) {
             return 0;
         }
@@ -515,7 +525,7 @@ final class GroupReading {
         long blocked = view.blockedMillis();
         if (blocked > 0) {
             sentences.add("not again yet: the group has failed over ("
-                    + group.streak().failovers() + " in a row); were "
+                    + group.history().streak().failovers() + " in a row); were "
                     + primary + " lost now, the next failover would wait " + seconds(blocked * 1_000_000)
                     + " (hactl ack " + name + " --reason ... ends the wait)");
         }
@@ -719,7 +729,7 @@ final class GroupReading {
     private static List<NamesView.Name> withRules(Group adopted, List<NamesView.Name> wanted) {
         return wanted.stream()
                 .map(name -> {
-                    TrafficClass trafficClass = adopted.classes().get(name.name());
+                    TrafficClass trafficClass = adopted.names().classes().get(name.name());
                     return new NamesView.Name(
                             name.name(),
                             name.addresses(),
@@ -736,24 +746,24 @@ final class GroupReading {
     /** The state of a group's DNS names. */
     static NamesView names(Group group, MasterFacts facts) {
         NamesView known = facts.names().get(group.name());
-        boolean published = group.publishedEpoch() >= group.epoch();
+        boolean published = group.names().publishedEpoch() >= group.epoch();
         if (known != null) {
             boolean served = known.state().equals("served") && known.epoch() == group.epoch();
             return new NamesView(
                     served ? "served" : "pending",
                     known.epoch(),
-                    group.publishedEpoch(),
+                    group.names().publishedEpoch(),
                     known.detail(),
                     withRules(group, known.wanted()),
                     known.servers());
         }
         // Only a leader publishes; what it once published, the log tells every master.
-        return group.publishedEpoch() == 0
+        return group.names().publishedEpoch() == 0
                 ? NamesView.none()
                 : new NamesView(
                         published ? "served" : "pending",
                         group.epoch(),
-                        group.publishedEpoch(),
+                        group.names().publishedEpoch(),
                         "",
                         List.of(),
                         List.of());
@@ -797,39 +807,47 @@ final class GroupReading {
         Goal goal = arbiter.goal(name, member);
         return new MemberView(
                 member,
-                logged == null ? s.site() : logged.site(),
-                (logged == null ? s.address() : logged.address()).toString(),
-                s.version(),
+                new MemberView.Place(
+                        logged == null ? s.site() : logged.site(),
+                        (logged == null ? s.address() : logged.address()).toString(),
+                        s.version()),
                 role,
                 fresh ? Views.word(s.state()) : speechless != null ? Views.word(speechless.state()) : "silent",
                 healthy(role, last),
                 s.detail(),
-                s.writable(),
-                s.source() == null ? "" : s.source().toString(),
-                s.receiving(),
-                s.applying(),
-                s.sealedEpoch(),
-                s.fencedEpoch(),
-                s.openEpoch(),
-                s.received(),
-                s.applied(),
-                transactionsBehind(last),
-                Math.max(0, last.received().transactions() - last.applied().transactions()),
-                s.lagMillis(),
-                millis(view.nowNanos() - last.arrivedNanos()),
-                leaseEndsMillis(member),
-                s.acknowledgers(),
-                s.acknowledgersRequired(),
-                logged == null ? s.electable() : Suitability.electable(view, logged),
-                guard(s.guard()),
-                goal == null
-                        ? null
-                        : new GoalView(
-                                Views.word(goal.role()),
-                                goal.epoch(),
-                                goal.source() == null ? "" : goal.source().toString(),
-                                goal.upTo(),
-                                goal.reason()),
+                new MemberView.Writes(
+                        s.writable(),
+                        s.sealedEpoch(),
+                        s.fencedEpoch(),
+                        s.openEpoch(),
+                        leaseEndsMillis(member),
+                        s.acknowledgers(),
+                        s.acknowledgersRequired()),
+                new MemberView.Replication(
+                        s.source() == null ? "" : s.source().toString(),
+                        s.receiving(),
+                        s.applying(),
+                        s.received(),
+                        s.applied(),
+                        transactionsBehind(last),
+                        Math.max(
+                                0,
+                                last.received().transactions() - last.applied().transactions()),
+                        s.lagMillis()),
+                new MemberView.Agent(
+                        millis(view.nowNanos() - last.arrivedNanos()),
+                        logged == null ? s.electable() : Suitability.electable(view, logged),
+                        guard(s.guard()),
+                        goal == null
+                                ? null
+                                : new GoalView(
+                                        Views.word(goal.role()),
+                                        goal.epoch(),
+                                        goal.source() == null
+                                                ? ""
+                                                : goal.source().toString(),
+                                        goal.upTo(),
+                                        goal.reason())),
                 problems);
     }
 
@@ -851,34 +869,19 @@ final class GroupReading {
                                         + " started (is ha-agent running there, and can it reach the masters? Its log says why not)");
         return new MemberView(
                 member,
-                logged != null ? logged.site() : speechless != null ? speechless.site() : "",
-                logged != null
-                        ? logged.address().toString()
-                        : speechless != null ? speechless.address().toString() : "",
-                "",
+                new MemberView.Place(
+                        logged != null ? logged.site() : speechless != null ? speechless.site() : "",
+                        logged != null
+                                ? logged.address().toString()
+                                : speechless != null ? speechless.address().toString() : "",
+                        ""),
                 role,
                 speechless != null ? Views.word(speechless.state()) : "silent",
                 false,
                 "",
-                false,
-                "",
-                false,
-                false,
-                0,
-                0,
-                0,
-                "",
-                "",
-                -1,
-                -1,
-                -1,
-                -1,
-                leaseEndsMillis(member),
-                -1,
-                0,
-                logged != null && logged.electable(),
-                "",
-                null,
+                new MemberView.Writes(false, 0, 0, 0, leaseEndsMillis(member), -1, 0),
+                new MemberView.Replication("", false, false, "", "", -1, -1, -1),
+                new MemberView.Agent(-1, logged != null && logged.electable(), "", null),
                 problems);
     }
 
@@ -945,7 +948,7 @@ final class GroupReading {
         if (group == null) {
             return;
         }
-        Orders.Fenced order = group.orders().fenced().get(s.member());
+        Orders.Fenced order = group.maintenance().orders().fenced().get(s.member());
         if (order != null) {
             problems.add("is out of service, by " + order.by() + ": " + order.reason() + " (hactl unfence " + name + " "
                     + s.member() + " --reason ... ends it)");
@@ -1053,7 +1056,7 @@ final class GroupReading {
      */
     private @Nullable Position ownTransactions(Heard last) {
         Position beyond = beyondPrimary(last);
-        return group == null || beyond == null || !group.lineage().known()
+        return group == null || beyond == null || !group.history().lineage().known()
                 ? null
                 : beyond.minus(group.promised(beyond));
     }

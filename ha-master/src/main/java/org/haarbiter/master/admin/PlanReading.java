@@ -68,11 +68,12 @@ final class PlanReading {
                 candidates,
                 plan.accepted() ? loss(group, plan) : "",
                 after == null ? List.of() : changes(names.apply(group), names.apply(after)),
-                median,
-                former.isEmpty()
-                        ? "not known: the log has no " + kind + " of this group that was completed"
-                        : median + " ms without writes, the median of " + former.size() + " (the longest: "
-                                + former.get(former.size() - 1) + " ms)",
+                new PlanView.Outage(
+                        median,
+                        former.isEmpty()
+                                ? "not known: the log has no " + kind + " of this group that was completed"
+                                : median + " ms without writes, the median of " + former.size() + " (the longest: "
+                                        + former.get(former.size() - 1) + " ms)"),
                 wallMillis);
     }
 
@@ -109,8 +110,8 @@ final class PlanReading {
             if (!alike || !one.outcome().equals("completed")) {
                 continue;
             }
-            Double frozen = one.phasesMillis().get("frozen");
-            millis.add(frozen == null ? one.durationMillis() : Math.round(frozen));
+            Double frozen = one.times().phasesMillis().get("frozen");
+            millis.add(frozen == null ? one.times().durationMillis() : Math.round(frozen));
         }
         millis.sort(null);
         return millis;

@@ -118,9 +118,9 @@ final class SwitchLog {
 
     private static boolean wanted(SwitchView one, AdminBackend.LogQuery query) {
         String member = query.member();
-        return one.startedWallMillis() <= query.untilWallMillis()
+        return one.times().startedWallMillis() <= query.untilWallMillis()
                 && (query.kind() == null || one.kind().equals(query.kind()))
-                && names(one.by(), query.by())
+                && names(one.origin().by(), query.by())
                 && (member == null || member.equals(one.from()) || member.equals(one.to()));
     }
 
@@ -186,20 +186,22 @@ final class SwitchLog {
                 key.epoch(),
                 kind(started, adopted, abandoned),
                 outcome(abandoned, completed, present),
-                detail(started, "trigger"),
+                new SwitchView.Origin(
+                        detail(started, "trigger"),
+                        beginning == null ? "" : beginning.by(),
+                        started != null ? started.text() : detail(adopted, "evidence")),
                 from,
                 to,
-                beginning == null ? "" : beginning.by(),
-                started != null ? started.text() : detail(adopted, "evidence"),
-                detail(started, "accept_data_loss").equals("true"),
-                detail(chosen, "proof"),
-                detail(chosen, "up_to"),
-                first.wallMillis(),
-                completed == null ? -1 : Math.max(0, completed.wallMillis() - first.wallMillis()),
+                new SwitchView.Safety(
+                        detail(started, "accept_data_loss").equals("true"),
+                        detail(chosen, "proof"),
+                        detail(chosen, "up_to")),
+                new SwitchView.Times(
+                        first.wallMillis(),
+                        completed == null ? -1 : Math.max(0, completed.wallMillis() - first.wallMillis()),
+                        phases),
                 names(facts, group, present, find(events, "names-published") != null),
-                phases,
-                evidence,
-                // A hook before the switch ended before its first step.
+                evidence, // A hook before the switch ended before its first step.
                 events.stream()
                         .sorted(Comparator.comparingLong(AuditEvent::index))
                         .map(SwitchLog::event)
@@ -234,8 +236,8 @@ final class SwitchLog {
         if (published) {
             return "served";
         }
-        boolean kept =
-                group != null && (group.publishedEpoch() > 0 || facts.names().containsKey(group.name()));
+        boolean kept = group != null
+                && (group.names().publishedEpoch() > 0 || facts.names().containsKey(group.name()));
         return kept && present ? "pending" : "none";
     }
 

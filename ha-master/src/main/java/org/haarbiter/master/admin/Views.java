@@ -149,9 +149,9 @@ public final class Views {
                         one.kind(),
                         one.from(),
                         one.to(),
-                        one.by(),
-                        one.startedWallMillis(),
-                        one.durationMillis()))
+                        one.origin().by(),
+                        one.times().startedWallMillis(),
+                        one.times().durationMillis()))
                 .orElse(null);
     }
 

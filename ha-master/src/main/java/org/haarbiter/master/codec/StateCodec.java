@@ -43,18 +43,24 @@ public final class StateCodec {
     private interface Kind {}
 
     /** Omits these fields of a group while they are empty, since older masters don't know them. */
-    interface OfGroup {
+    interface WithOrders {
         @JsonInclude(value = JsonInclude.Include.CUSTOM, valueFilter = NoOrders.class)
         Orders orders();
+    }
 
+    /** The same for switches. */
+    interface WithSwitches {
         @JsonInclude(value = JsonInclude.Include.CUSTOM, valueFilter = NoSwitches.class)
         Switches switches();
+    }
 
+    /** The same for a group's past. */
+    interface WithPast {
         @JsonInclude(value = JsonInclude.Include.CUSTOM, valueFilter = NoPast.class)
         Past past();
     }
 
-    /** Omits a policy's drills if there are none, since older masters don't know the field. */
+    /** The same for drills. */
     interface WithDrills {
         @JsonInclude(value = JsonInclude.Include.CUSTOM, valueFilter = NoDrills.class)
         Drills drills();
@@ -181,7 +187,11 @@ public final class StateCodec {
             "draining", Phase.Draining.class,
             "promoting", Phase.Promoting.class);
 
+    private static final FlatParts GROUP_PARTS = new FlatParts(Group.class);
+    private static final FlatParts ADOPTED_PARTS = new FlatParts(MemberEntries.GroupAdopted.class);
+
     private static final String KIND = "kind";
+    private static final String GROUP_ADOPTED = "group-adopted";
     private static final String PAUSED = "paused";
     private static final String FOR_MILLIS = "forMillis";
     private static final String UNTIL_MILLIS = "untilMillis";
@@ -217,7 +227,9 @@ public final class StateCodec {
                 .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
                 .addMixIn(Entry.class, Kind.class)
                 .addMixIn(Phase.class, Kind.class)
-                .addMixIn(Group.class, OfGroup.class)
+                .addMixIn(Group.class, WithSwitches.class)
+                .addMixIn(Group.Maintenance.class, WithOrders.class)
+                .addMixIn(Group.History.class, WithPast.class)
                 .addMixIn(ClusterState.class, WithFormerGroups.class)
                 .addMixIn(MemberEntries.GroupForgotten.class, WithEpoch.class)
                 .addMixIn(MemberEntries.RebuildStarted.class, WithStranger.class)
@@ -229,7 +241,12 @@ public final class StateCodec {
 
     /** An entry for the log. */
     public byte[] entry(Entry entry) {
-        return write(json.writerFor(Entry.class), entry);
+        if (!(entry instanceof MemberEntries.GroupAdopted)) {
+            return write(json.writerFor(Entry.class), entry);
+        }
+        JsonNode root = json.valueToTree(entry);
+        ADOPTED_PARTS.flatten(root);
+        return write(json.writer(), root);
     }
 
     /**
@@ -256,12 +273,17 @@ public final class StateCodec {
                 && !written.has(STRANGER)) {
             written.putNull(STRANGER);
         }
+        if (GROUP_ADOPTED.equals(root.path(KIND).textValue())) {
+            ADOPTED_PARTS.nest(root);
+        }
         return json.treeToValue(root, Entry.class);
     }
 
     /** The whole state. */
     public byte[] state(ClusterState state) {
-        return write(json.writer(), state);
+        JsonNode root = json.valueToTree(state);
+        root.path("groups").forEach(GROUP_PARTS::flatten);
+        return write(json.writer(), root);
     }
 
     /**
@@ -329,6 +351,7 @@ public final class StateCodec {
                 written.path("members").fieldNames().forEachRemaining(well::add);
                 serving.putObject("hosts");
             }
+            GROUP_PARTS.nest(group);
         }
         return json.treeToValue(root, ClusterState.class);
     }

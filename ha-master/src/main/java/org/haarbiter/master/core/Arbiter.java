@@ -341,7 +341,7 @@ public final class Arbiter {
         for (Group group : state.groups().values()) {
             String name = group.name();
             Serving found = alone(name, () -> memory(name).serving(view(name, nowNanos, wallMillis)));
-            if (found != null && !found.equals(group.serving())) {
+            if (found != null && !found.equals(group.names().serving())) {
                 changes.put(group.name(), found);
             }
         }

@@ -257,16 +257,16 @@ final class GroupMemory {
         if (group.acknowledgers() < was.acknowledgers()) {
             fewerAskedNanos = Math.max(fewerAskedNanos, nowNanos);
         }
-        if (group.serving().returnsSince(was.serving())) {
+        if (group.names().serving().returnsSince(was.names().serving())) {
             servingReturnedNanos = nowNanos;
         }
-        if (!was.classes().equals(group.classes())) {
+        if (!was.names().classes().equals(group.names().classes())) {
             // What was read back before tells nothing of what is wanted now.
             namesGone = Collections.emptySortedSet();
         }
         boolean rebuilds = !group.members().equals(was.members())
                 && group.members().values().stream().anyMatch(member -> member.donor() != null);
-        if (rebuilds || !was.orders().equals(group.orders())) {
+        if (rebuilds || !was.maintenance().orders().equals(group.maintenance().orders())) {
             ordersSinceNanos = nowNanos;
         }
     }
@@ -318,7 +318,7 @@ final class GroupMemory {
                             case MANUAL -> nowNanos;
                             case PRIMARY_SILENT, PRIMARY_RESET -> Math.max(primary.arrivedNanos(), listeningSinceNanos);
                             case PRIMARY_DEAD, PRIMARY_RESTARTED, PRIMARY_HUNG, CANDIDATE_LOST, DRAIN_LOST ->
-                                Math.max(primary.stateNanos(), listeningSinceNanos);
+                                Math.max(primary.since().stateNanos(), listeningSinceNanos);
                         });
     }
 

@@ -154,7 +154,7 @@ public final class Listening {
 
     private boolean workedOn(MemberName name) {
         Group group = state.group(name.group());
-        return group != null && group.downtimes().containsKey(name.member());
+        return group != null && group.maintenance().downtimes().containsKey(name.member());
     }
 
     /** The members that the leader should ask each other master about now, by {@link #testify}; empty if there is no need. */

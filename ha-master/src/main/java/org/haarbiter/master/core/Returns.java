@@ -28,8 +28,8 @@ final class Returns {
     void compared(Group was, Group group, long nowNanos) {
         againNanos.keySet().retainAll(group.members().keySet());
         movesNanos.keySet().retainAll(group.members().keySet());
-        group.serving().hosts().forEach((name, hosts) -> {
-            if (!hosts.equals(was.serving().hosts().get(name))) {
+        group.names().serving().hosts().forEach((name, hosts) -> {
+            if (!hosts.equals(was.names().serving().hosts().get(name))) {
                 count(movesNanos, name, nowNanos);
             }
         });

@@ -33,19 +33,20 @@ final class DnsServerCollector extends Collector {
                 List.of("reason"));
         unanswered.addMetric(List.of("no-query"), (double) counts.unanswerable());
         unanswered.addMetric(List.of("malformed"), (double) counts.malformed());
-        unanswered.addMetric(List.of("rate-limit"), (double) counts.rateDropped());
-        unanswered.addMetric(List.of("rate-limit-slipped"), (double) counts.rateSlipped());
-        unanswered.addMetric(List.of("overload"), (double) counts.overloadDropped());
-        unanswered.addMetric(List.of("send-failure"), (double) counts.sendFailures());
-        unanswered.addMetric(List.of("connections"), (double) counts.tcpRefused());
+        unanswered.addMetric(List.of("rate-limit"), (double) counts.dropped().rateDropped());
+        unanswered.addMetric(
+                List.of("rate-limit-slipped"), (double) counts.dropped().rateSlipped());
+        unanswered.addMetric(List.of("overload"), (double) counts.dropped().overloadDropped());
+        unanswered.addMetric(List.of("send-failure"), (double) counts.dropped().sendFailures());
+        unanswered.addMetric(List.of("connections"), (double) counts.dropped().tcpRefused());
         CounterMetricFamily transfers = new CounterMetricFamily(
                 "ha_dns_transfers",
                 "transfers of the zone: full, incremental, failed, refused, bad-signature",
                 List.of("kind"));
-        transfers.addMetric(List.of("full"), (double) counts.fullTransfers());
-        transfers.addMetric(List.of("incremental"), (double) counts.incrementalTransfers());
-        transfers.addMetric(List.of("failed"), (double) counts.failedTransfers());
-        transfers.addMetric(List.of("refused"), (double) counts.refusedTransfers());
+        transfers.addMetric(List.of("full"), (double) counts.transfers().full());
+        transfers.addMetric(List.of("incremental"), (double) counts.transfers().incremental());
+        transfers.addMetric(List.of("failed"), (double) counts.transfers().failed());
+        transfers.addMetric(List.of("refused"), (double) counts.transfers().refused());
         transfers.addMetric(List.of("bad-signature"), (double) counts.badSignatures());
         GaugeMetricFamily serial = new GaugeMetricFamily(
                 "ha_dns_serial",

@@ -55,8 +55,8 @@ public final class MasterMain {
         MasterSettings settings;
         try {
             settings = MasterSettings.read(file);
-            if (check && settings.tls() != null) {
-                Tls.load(settings.tls());
+            if (check && settings.security().tls() != null) {
+                Tls.load(settings.security().tls());
             }
         } catch (SettingsException e) {
             System.err.println(e.getMessage());

@@ -207,7 +207,8 @@ final class MasterMetrics {
         for (String name : arbiter.groups()) {
             Group group = arbiter.state().group(name);
             if (group != null) {
-                group.downtimes()
+                group.maintenance()
+                        .downtimes()
                         .keySet()
                         .forEach(member -> memberDowntime.labels(name, member).set(1));
             }

@@ -162,8 +162,8 @@ public final class MasterNode implements AutoCloseable {
         this.registry = registry;
         this.metrics = new MasterMetrics(registry);
         Timing timing = settings.timing();
-        this.audit = new AuditFile(settings.auditFile(), codec);
-        this.history = new AuditHistory(settings.auditFile(), codec);
+        this.audit = new AuditFile(settings.storage().auditFile(), codec);
+        this.history = new AuditHistory(settings.storage().auditFile(), codec);
         MasterSettings.Names names = settings.names();
         if (dns != null && names != null) {
             this.wantedNames = new WantedNamesOfGroup(names.writeName(), names.readName(), names.ttlSeconds());
@@ -178,13 +178,14 @@ public final class MasterNode implements AutoCloseable {
                 timing.leaseMillis(),
                 timing.driftPerMille(),
                 timing.gatherMillis(),
-                settings.drainMillis(),
-                settings.adoptMillis(),
-                settings.policies(),
-                settings.noAcknowledgerMillis(),
-                settings.whenArbiterLost(),
-                settings.storms(),
-                settings.blocking(),
+                new Limits.Waits(
+                        settings.decisions().drainMillis(),
+                        settings.decisions().adoptMillis(),
+                        settings.decisions().noAcknowledgerMillis()),
+                settings.decisions().policies(),
+                settings.decisions().whenArbiterLost(),
+                settings.decisions().storms(),
+                settings.decisions().blocking(),
                 names == null ? MasterSettings.USUAL_READ_MAX_LAG_MILLIS : names.readMaxLagMillis(),
                 settings.hooks() == null ? Hooks.NONE : settings.hooks().forRules());
         this.hooks = settings.hooks() == null ? null : new HookRuns(settings.hooks(), new HookEnds());
@@ -199,7 +200,9 @@ public final class MasterNode implements AutoCloseable {
                 Ticker.SYSTEM,
                 System::currentTimeMillis,
                 new LoopObserver());
-        this.tls = settings.tls() == null ? null : Tls.load(settings.tls());
+        this.tls = settings.security().tls() == null
+                ? null
+                : Tls.load(settings.security().tls());
         this.access = access(settings);
         if (tls != null) {
             registry.register(new TlsCollector(tls));
@@ -256,11 +259,11 @@ public final class MasterNode implements AutoCloseable {
                                 : settings.masters().values().stream()
                                         .map(MasterSettings.Addresses::raft)
                                         .toList(),
-                        settings.dataDirectory())
+                        settings.storage().dataDirectory())
                 // The jitter shrinks and grows with the timeout: a narrow one makes split votes, a wide one long
                 // outages.
                 .withElection(election, Math.max(100, election * 3 / 5))
-                .withSnapshots(SNAPSHOT_SECONDS, settings.snapshotEveryEntries());
+                .withSnapshots(SNAPSHOT_SECONDS, settings.storage().snapshotEveryEntries());
         return tls == null ? raft : raft.withTls(PeerTls.of(tls));
     }
 
@@ -294,12 +297,12 @@ public final class MasterNode implements AutoCloseable {
                 new InetSocketAddress(address.host(), address.port()),
                 answers,
                 registry,
-                settings.adminTls() ? tls : null,
+                settings.security().adminTls() ? tls : null,
                 access);
     }
 
     private static Access access(MasterSettings settings) {
-        MasterSettings.AccessSettings given = settings.access();
+        MasterSettings.AccessSettings given = settings.security().access();
         Endpoint admin = settings.own().admin();
         Set<String> hosts = settings.masters().values().stream()
                 .map(master -> master.admin().host().toLowerCase(Locale.ROOT))
@@ -307,7 +310,9 @@ public final class MasterNode implements AutoCloseable {
         if (given != null) {
             Path tokens = given.tokensFile();
             return Access.of(
-                    settings.tls() == null ? null : settings.tls().rules(),
+                    settings.security().tls() == null
+                            ? null
+                            : settings.security().tls().rules(),
                     given.certificates(),
                     tokens == null ? null : new TokenFile(tokens, Ticker.SYSTEM),
                     given.openMetrics(),
@@ -317,8 +322,8 @@ public final class MasterNode implements AutoCloseable {
         if (tooMany != null) {
             LOG.warn("admin {}: {}", admin, tooMany);
         }
-        if (settings.tls() != null && settings.adminTls()) {
-            return Access.anyCertificate(settings.tls().rules());
+        if (settings.security().tls() != null && settings.security().adminTls()) {
+            return Access.anyCertificate(settings.security().tls().rules());
         }
         return Access.everybody(hosts);
     }
@@ -328,17 +333,17 @@ public final class MasterNode implements AutoCloseable {
      * TLS.
      */
     static @Nullable String whoMayCommand(MasterSettings settings) {
-        if (settings.access() != null) {
+        if (settings.security().access() != null) {
             return null;
         }
-        if (settings.tls() != null && settings.adminTls()) {
-            return "whoever has a certificate of " + settings.tls().ca()
+        if (settings.security().tls() != null && settings.security().adminTls()) {
+            return "whoever has a certificate of " + settings.security().tls().ca()
                     + " is an admin, but for agents and masters (access: {certificates: {NAME: admin}} gives roles)";
         }
-        return settings.tls() == null && settings.own().admin().onLoopback()
+        return settings.security().tls() == null && settings.own().admin().onLoopback()
                 ? null
                 : "whoever reaches the admin port is an admin ("
-                        + (settings.tls() == null
+                        + (settings.security().tls() == null
                                 ? "set 'tls' and 'access', or use a loopback address)"
                                 : "set 'access', and tls: {admin: true})");
     }
@@ -346,7 +351,7 @@ public final class MasterNode implements AutoCloseable {
     /** A warning if clients of Redis Sentinel needn't log in and other hosts can reach the port; null otherwise. */
     static @Nullable String whoMayAskSentinel(MasterSettings settings) {
         Endpoint sentinel = settings.own().sentinel();
-        return sentinel == null || settings.sentinelCredentials() != null || sentinel.onLoopback()
+        return sentinel == null || settings.security().sentinelCredentials() != null || sentinel.onLoopback()
                 ? null
                 : "whoever reaches the Sentinel port is told where all Redis servers are (sentinel-credentials-file: FILE)";
     }
@@ -521,7 +526,7 @@ public final class MasterNode implements AutoCloseable {
             problems.add(settings.name() + ": " + access.problem());
         }
         // Who doesn't encrypt has chosen to trust the network.
-        if (settings.tls() != null) {
+        if (settings.security().tls() != null) {
             Stream.of(whoMayCommand(settings), whoMayAskSentinel(settings))
                     .filter(Objects::nonNull)
                     .forEach(tooMany -> problems.add(settings.name() + ": " + tooMany));

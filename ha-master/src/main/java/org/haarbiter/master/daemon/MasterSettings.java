@@ -51,23 +51,11 @@ import org.jspecify.annotations.Nullable;
  * @param name this master's name among {@code masters}
  * @param masters every voting member by name, including this master
  * @param join true if this master starts with an empty log and waits to be added to a running quorum
- * @param dataDirectory the directory of the Raft log and its snapshots
- * @param auditFile the switch log as JSON lines
+ * @param storage where the master keeps its files
  * @param timing the intervals and time limits
- * @param policies the policies that groups get when they are adopted
- * @param noAcknowledgerMillis how long commits may wait for acknowledgements that no replica gives before the arbiter acts
- * @param whenArbiterLost what primaries do without masters
- * @param drainMillis how long a planned switch may keep a primary drained
- * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
- * @param storms the limits that apply when many groups lose their primaries at once
- * @param blocking how long a group that failed over by itself waits before it does so again
- * @param snapshotEveryEntries how many entries make a snapshot due
+ * @param decisions the settings that the rules go by, beside the timing
  * @param names the settings of the DNS names; null if the arbiter has no DNS to keep
- * @param sentinelCredentials the credentials that clients of Redis Sentinel must give; null for none
- * @param tls the TLS settings for agents, Raft and the admin port; null for plain connections, only on loopback or a private
- *     network
- * @param adminTls whether the admin port speaks TLS, too; only with {@code tls}
- * @param access who may do what at the admin port; null if that isn't set
+ * @param security who must prove what to this master
  * @param hooks the executables that are run before and after switches; null for none
  */
 public record MasterSettings(
@@ -75,22 +63,11 @@ public record MasterSettings(
         String name,
         SortedMap<String, Addresses> masters,
         boolean join,
-        Path dataDirectory,
-        Path auditFile,
+        Storage storage,
         Timing timing,
-        Policies policies,
-        int noAcknowledgerMillis,
-        WhenArbiterLost whenArbiterLost,
-        int drainMillis,
-        int adoptMillis,
-        Storms storms,
-        Blocking blocking,
-        int snapshotEveryEntries,
+        Decisions decisions,
         @Nullable Names names,
-        @Nullable Credentials sentinelCredentials,
-        @Nullable TlsSettings tls,
-        boolean adminTls,
-        @Nullable AccessSettings access,
+        Security security,
         @Nullable HookSettings hooks) {
 
     /** The default limit of lag, in ms: no reader is sent to a replica that lags more. */
@@ -105,6 +82,50 @@ public record MasterSettings(
     public MasterSettings {
         masters = Collections.unmodifiableSortedMap(new TreeMap<>(masters));
     }
+
+    /**
+     * Where the master keeps its files.
+     *
+     * @param dataDirectory the directory of the Raft log and its snapshots
+     * @param auditFile the switch log as JSON lines
+     * @param snapshotEveryEntries how many entries make a snapshot due
+     */
+    public record Storage(Path dataDirectory, Path auditFile, int snapshotEveryEntries) {}
+
+    /**
+     * The settings that the rules go by, beside the timing.
+     *
+     * @param policies the policies that groups get when they are adopted
+     * @param noAcknowledgerMillis how long commits may wait for acknowledgements that no replica gives before the arbiter acts
+     * @param whenArbiterLost what primaries do without masters
+     * @param drainMillis how long a planned switch may keep a primary drained
+     * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
+     * @param storms the limits that apply when many groups lose their primaries at once
+     * @param blocking how long a group that failed over by itself waits before it does so again
+     */
+    public record Decisions(
+            Policies policies,
+            int noAcknowledgerMillis,
+            WhenArbiterLost whenArbiterLost,
+            int drainMillis,
+            int adoptMillis,
+            Storms storms,
+            Blocking blocking) {}
+
+    /**
+     * Who must prove what to this master.
+     *
+     * @param sentinelCredentials the credentials that clients of Redis Sentinel must give; null for none
+     * @param tls the TLS settings for agents, Raft and the admin port; null for plain connections, only on loopback or a private
+     *     network
+     * @param adminTls whether the admin port speaks TLS, too; only with {@code tls}
+     * @param access who may do what at the admin port; null if that isn't set
+     */
+    public record Security(
+            @Nullable Credentials sentinelCredentials,
+            @Nullable TlsSettings tls,
+            boolean adminTls,
+            @Nullable AccessSettings access) {}
 
     /**
      * The addresses of one master.
@@ -249,22 +270,25 @@ public record MasterSettings(
                 name,
                 masters,
                 root.flag("join", false),
-                dataDirectory,
-                root.path("audit-file"),
+                new Storage(
+                        dataDirectory,
+                        root.path("audit-file"),
+                        root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000)),
                 timing,
-                policies(root, timing),
-                root.intAt("no-acknowledger-millis", 10_000, timing.silenceMillis(), 86_400_000),
-                root.oneOf("when-arbiter-lost", WhenArbiterLost.HOLD),
-                root.intAt("drain-millis", 5_000, 100, 600_000),
-                root.intAt("adopt-millis", 2 * timing.silenceMillis(), 100, 600_000),
-                storms(root.section("mass-failure"), timing),
-                blocking(root.section("repeated-failover")),
-                root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000),
+                new Decisions(
+                        policies(root, timing),
+                        root.intAt("no-acknowledger-millis", 10_000, timing.silenceMillis(), 86_400_000),
+                        root.oneOf("when-arbiter-lost", WhenArbiterLost.HOLD),
+                        root.intAt("drain-millis", 5_000, 100, 600_000),
+                        root.intAt("adopt-millis", 2 * timing.silenceMillis(), 100, 600_000),
+                        storms(root.section("mass-failure"), timing),
+                        blocking(root.section("repeated-failover"))),
                 names.given() ? names(names) : null,
-                sentinelCredentials(root),
-                TlsSettings.ofArbiter(tls, root.name("cluster-id")),
-                encrypted,
-                access(root.section("access"), encrypted, masters.get(name)),
+                new Security(
+                        sentinelCredentials(root),
+                        TlsSettings.ofArbiter(tls, root.name("cluster-id")),
+                        encrypted,
+                        access(root.section("access"), encrypted, masters.get(name))),
                 hooks(root.section("hooks")));
     }
 
@@ -361,7 +385,7 @@ public record MasterSettings(
             }
         });
         return answering.containsKey(name)
-                ? new SentinelSettings(clusterId, name, answering, sentinelCredentials)
+                ? new SentinelSettings(clusterId, name, answering, security.sentinelCredentials())
                 : null;
     }
 

@@ -12,12 +12,16 @@ import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -72,7 +76,7 @@ public final class Rehearsal {
         Arbiter arbiter = new Arbiter(limits, Masters.ALONE, now);
         arbiter.leaderStarted(1, now);
         long step = restNanos();
-        for (long waited = 0; waited <= limits.adoptMillis() * 1_000_000L + 2 * step; waited += step) {
+        for (long waited = 0; waited <= limits.waits().adoptMillis() * 1_000_000L + 2 * step; waited += step) {
             hear(arbiter, "a", 1, ServerState.RUNNING, null, 0, 0, 0);
             hear(arbiter, "b", 2, ServerState.RUNNING, endpoint(1), 0, 0, 0);
             hear(arbiter, "c", 3, ServerState.RUNNING, endpoint(1), 0, 0, 0);
@@ -180,41 +184,19 @@ public final class Rehearsal {
                         sequence,
                         before,
                         new Sighting(
-                                GROUP,
-                                member,
-                                "here",
-                                "memory",
-                                PositionKind.MYSQL_GTID,
-                                endpoint(number),
-                                serverState,
-                                "",
-                                "boot/" + number,
-                                "id-" + number,
-                                "1",
-                                openEpoch > 0,
-                                source,
-                                source != null,
-                                true,
-                                position,
-                                position,
-                                0,
-                                0,
-                                1,
-                                1,
-                                sealedEpoch,
-                                fencedEpoch,
-                                openEpoch,
-                                2,
-                                1,
-                                0,
-                                true,
+                                new Sighting.Speaker(
+                                        GROUP, member, "here", "memory", PositionKind.MYSQL_GTID, endpoint(number)),
+                                new ServerStatus(serverState, "", "boot/" + number, "id-" + number, "1", openEpoch > 0),
+                                new ReplicationStatus(source, source != null, true, position, position, 0, 0),
+                                new Sighting.Epochs(1, 1, sealedEpoch, fencedEpoch, openEpoch),
+                                new Acknowledgements(2, 1, 0),
+                                new Sighting.Contents(true, false, ""),
                                 100,
                                 Peering.NONE,
-                                false,
-                                "",
                                 Guard.NONE,
                                 null,
-                                List.of())),
+                                List.of(),
+                                Fitness.UNKNOWN)),
                 now);
     }
 }

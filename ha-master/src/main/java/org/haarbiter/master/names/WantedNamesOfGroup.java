@@ -53,7 +53,7 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
                         + " ('address' in its agent's settings must have an IP address)");
             }
         }
-        for (Map.Entry<String, TrafficClass> each : group.classes().entrySet()) {
+        for (Map.Entry<String, TrafficClass> each : group.names().classes().entrySet()) {
             SortedSet<String> members = switch (each.getValue().follows()) {
                 case PRIMARY -> primary(group);
                 case REPLICAS -> readers(group);
@@ -156,7 +156,7 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
     private static SortedSet<String> pinned(Map.Entry<String, TrafficClass> each, Group group, List<String> sentences) {
         TrafficClass trafficClass = each.getValue();
         TreeSet<String> well = new TreeSet<>(trafficClass.pins());
-        well.retainAll(group.serving().well());
+        well.retainAll(group.names().serving().well());
         if (!well.isEmpty()) {
             return well;
         }

@@ -88,10 +88,8 @@ class StateCodecTest {
                         "mysql",
                         PositionKind.MYSQL_GTID,
                         Policy.LOSSLESS,
-                        "a",
-                        "boot/1/2",
-                        1,
-                        "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5",
+                        new MemberEntries.GroupAdopted.Start(
+                                "a", "boot/1/2", 1, "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"),
                         true,
                         members,
                         "rule ADOPT",
@@ -206,10 +204,7 @@ class StateCodecTest {
                         "mysql",
                         PositionKind.MYSQL_GTID,
                         Policy.LOSSLESS,
-                        "a",
-                        "boot/1/2",
-                        0,
-                        "",
+                        new MemberEntries.GroupAdopted.Start("a", "boot/1/2", 0, ""),
                         false,
                         members,
                         "me",
@@ -263,7 +258,7 @@ class StateCodecTest {
 
         ClusterState read = codec.state(new ObjectMapper().writeValueAsBytes(snapshot));
 
-        assertThat(Objects.requireNonNull(read.group("g")).serving())
+        assertThat(Objects.requireNonNull(read.group("g")).names().serving())
                 .isEqualTo(new Serving(new TreeSet<>(Set.of("a", "b")), new TreeMap<>()));
         assertThat(read.namesIndex()).isZero();
     }

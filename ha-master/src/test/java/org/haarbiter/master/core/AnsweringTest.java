@@ -5,18 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.master.core.hearing.Blocking;
+import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.Storms;
 import org.haarbiter.master.core.hearing.WhenArbiterLost;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Sighting;
 import org.junit.jupiter.api.Test;
 
@@ -31,55 +36,32 @@ class AnsweringTest {
                     400,
                     10,
                     100,
-                    1000,
-                    1000,
+                    new Limits.Waits(1000, 1000, 10_000),
                     Policies.of(Policy.LOSSLESS),
-                    10_000,
                     WhenArbiterLost.HOLD,
                     Storms.usual(200),
                     Blocking.NONE,
-                    10_000),
+                    10_000,
+                    Hooks.NONE),
             Masters.ALONE,
             0);
     private final Answering<String> answering = new Answering<>(arbiter, GAP, STEADY_GAP);
 
     private void hear(String member, long sequence) {
         Sighting sighting = new Sighting(
-                "g",
-                member,
-                "north",
-                "mysql",
-                PositionKind.MYSQL_GTID,
-                new Endpoint(member, 3306),
-                ServerState.RUNNING,
-                "",
-                "process",
-                "server-of-" + member,
-                "8.4",
-                false,
-                null,
-                false,
-                false,
-                "",
-                "",
-                -1,
-                -1,
-                0,
-                0,
-                0,
-                0,
-                0,
-                -1,
-                0,
-                -1,
-                true,
+                new Sighting.Speaker(
+                        "g", member, "north", "mysql", PositionKind.MYSQL_GTID, new Endpoint(member, 3306)),
+                new ServerStatus(ServerState.RUNNING, "", "process", "server-of-" + member, "8.4", false),
+                new ReplicationStatus(null, false, false, "", "", -1, -1),
+                new Sighting.Epochs(0, 0, 0, 0, 0),
+                new Acknowledgements(-1, 0, -1),
+                new Sighting.Contents(true, false, ""),
                 100,
                 Peering.NONE,
-                false,
-                "",
                 Guard.NONE,
                 null,
-                List.of());
+                List.of(),
+                Fitness.UNKNOWN);
         assertThat(answering.heard(new Heartbeat(1, sequence, sighting), sequence, member))
                 .isNull();
     }

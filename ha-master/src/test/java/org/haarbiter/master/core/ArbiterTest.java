@@ -3,6 +3,7 @@ package org.haarbiter.master.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.haarbiter.master.core.hearing.Blocking;
+import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.Storms;
@@ -20,14 +21,13 @@ class ArbiterTest {
                         400,
                         10,
                         100,
-                        1000,
-                        1000,
+                        new Limits.Waits(1000, 1000, 10_000),
                         Policies.of(Policy.LOSSLESS),
-                        10_000,
                         WhenArbiterLost.HOLD,
                         Storms.usual(200),
                         Blocking.NONE,
-                        10_000),
+                        10_000,
+                        Hooks.NONE),
                 Masters.ALONE,
                 0);
         arbiter.leaderStarted(1, 0);

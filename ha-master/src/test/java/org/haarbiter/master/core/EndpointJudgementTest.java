@@ -11,6 +11,7 @@ import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.acts.Command.EndpointAct;
 import org.haarbiter.master.core.hearing.Blocking;
 import org.haarbiter.master.core.hearing.EndpointReport;
+import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.Storms;
@@ -40,14 +41,13 @@ class EndpointJudgementTest {
                     400,
                     10,
                     100,
-                    1000,
-                    1000,
+                    new Limits.Waits(1000, 1000, 10_000),
                     Policies.of(Policy.LOSSLESS),
-                    10_000,
                     WhenArbiterLost.HOLD,
                     Storms.usual(200),
                     Blocking.NONE,
-                    10_000),
+                    10_000,
+                    Hooks.NONE),
             new Masters("m1", new TreeMap<>(Map.of("m1", "north", "m2", "north", "m3", "south"))),
             0);
     private long millis;

@@ -56,7 +56,7 @@ class MasterSettingsTest {
     }
 
     private Policy redis(String more) throws IOException {
-        return read(MASTERS, "m1", more).policies().asynchronous();
+        return read(MASTERS, "m1", more).decisions().policies().asynchronous();
     }
 
     @Test
@@ -69,7 +69,7 @@ class MasterSettingsTest {
         MasterSettings settings = MasterSettings.read(file);
         assertThat(settings.masters()).containsOnlyKeys("m1", "m2", "m3");
         assertThat(settings.sentinel()).isNull();
-        assertThat(settings.policies().usual()).isEqualTo(Policy.LOSSLESS);
+        assertThat(settings.decisions().policies().usual()).isEqualTo(Policy.LOSSLESS);
     }
 
     /** Each provider's lines as the sample has them, without its comment marks. */
@@ -154,11 +154,11 @@ class MasterSettingsTest {
                 .replaceAll("(?m)^# ?", "")
                 .replace("/etc/ha-arbiter", directory.toString());
         MasterSettings settings = read(MASTERS, "m1", lines);
-        assertThat(settings.adminTls()).isTrue();
-        assertThat(Objects.requireNonNull(settings.tls()).rules())
+        assertThat(settings.security().adminTls()).isTrue();
+        assertThat(Objects.requireNonNull(settings.security().tls()).rules())
                 .isEqualTo(
                         new PeerRules(PeerRules.USUAL.agent(), PeerRules.USUAL.master(), settings.clusterId(), false));
-        assertThat(settings.access())
+        assertThat(settings.security().access())
                 .isEqualTo(new MasterSettings.AccessSettings(
                         new TreeMap<>(Map.of("alice", Role.ADMIN, "OU=dba", Role.OPERATOR, "prometheus", Role.VIEWER)),
                         directory.resolve("tokens"),
@@ -245,6 +245,7 @@ class MasterSettingsTest {
                 .isEqualTo(new Policy(Durability.BOUNDED, 4_000, 65_536, OnNoAcknowledger.WAIT, Policy.USUAL_PRIORITY));
         assertThat(redis("redis: {durability: available}\n").durability()).isEqualTo(Durability.AVAILABLE);
         assertThat(read(MASTERS, "m1", "redis: {durability: available}\n")
+                        .decisions()
                         .policies()
                         .usual())
                 .isEqualTo(Policy.LOSSLESS);

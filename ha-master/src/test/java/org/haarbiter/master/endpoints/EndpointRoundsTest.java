@@ -12,6 +12,7 @@ import org.haarbiter.master.codec.EndpointReportCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.hearing.Blocking;
 import org.haarbiter.master.core.hearing.EndpointReport;
+import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.Storms;
@@ -36,14 +37,13 @@ class EndpointRoundsTest {
                     400,
                     10,
                     100,
-                    1000,
-                    1000,
+                    new Limits.Waits(1000, 1000, 10_000),
                     Policies.of(Policy.LOSSLESS),
-                    10_000,
                     WhenArbiterLost.HOLD,
                     Storms.usual(SILENCE_MILLIS),
                     Blocking.NONE,
-                    10_000),
+                    10_000,
+                    Hooks.NONE),
             MASTERS,
             0);
     private final List<String> asked = new ArrayList<>();

@@ -3,6 +3,7 @@ package org.haarbiter.master.scenario;
 import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.scenario.Line;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
@@ -11,7 +12,9 @@ import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Setup;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
@@ -275,43 +278,38 @@ final class Peer {
                 sequence,
                 lookAnswered,
                 new Sighting(
-                        group,
-                        member(),
-                        site,
-                        switch (kind) {
-                            case MYSQL_GTID -> "mysql";
-                            case MARIADB_GTID -> "mariadb";
-                            case REPLICATION_OFFSET -> "redis";
-                            case STREAM_OFFSETS -> "elasticsearch";
-                        },
-                        kind,
-                        address(member()),
-                        state,
-                        detail,
-                        reached ? "process-" + process + "-of-" + name : "",
-                        serverId(),
-                        version,
-                        writable,
-                        source,
-                        receiving,
-                        applying,
-                        Letters.spell(received),
-                        Letters.spell(applied.isEmpty() ? received : applied),
-                        0,
-                        sourceHeardMillis,
-                        acceptedTerm,
-                        acceptedEpoch,
-                        sealed,
-                        fenced,
-                        open,
-                        attached,
-                        required,
-                        waitingMillis,
-                        complete,
+                        new Sighting.Speaker(
+                                group,
+                                member(),
+                                site,
+                                switch (kind) {
+                                    case MYSQL_GTID -> "mysql";
+                                    case MARIADB_GTID -> "mariadb";
+                                    case REPLICATION_OFFSET -> "redis";
+                                    case STREAM_OFFSETS -> "elasticsearch";
+                                },
+                                kind,
+                                address(member())),
+                        new ServerStatus(
+                                state,
+                                detail,
+                                reached ? "process-" + process + "-of-" + name : "",
+                                serverId(),
+                                version,
+                                writable),
+                        new ReplicationStatus(
+                                source,
+                                receiving,
+                                applying,
+                                Letters.spell(received),
+                                Letters.spell(applied.isEmpty() ? received : applied),
+                                0,
+                                sourceHeardMillis),
+                        new Sighting.Epochs(acceptedTerm, acceptedEpoch, sealed, fenced, open),
+                        new Acknowledgements(attached, required, waitingMillis),
+                        new Sighting.Contents(complete, rebuilding, surplus),
                         priority,
                         peering(),
-                        rebuilding,
-                        surplus,
                         Guard.NONE,
                         node(),
                         List.of(),

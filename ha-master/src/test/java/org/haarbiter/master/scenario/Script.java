@@ -85,14 +85,13 @@ final class Script {
             3_000,
             100,
             1_000,
-            5_000,
-            2_000,
+            new Limits.Waits(5_000, 2_000, 10_000),
             Policies.of(Policy.LOSSLESS),
-            10_000,
             WhenArbiterLost.HOLD,
             Storms.usual(1_500),
             Blocking.NONE,
-            10_000);
+            10_000,
+            Hooks.NONE);
     private ClusterState state = ClusterState.empty();
     private long index;
     private long arrivals;
@@ -224,9 +223,9 @@ final class Script {
             int silence = limits.silenceMillis();
             int lease = limits.leaseMillis();
             int gather = limits.gatherMillis();
-            int drain = limits.drainMillis();
+            int drain = limits.waits().drainMillis();
             Policies policies = limits.policies();
-            int noAcknowledger = limits.noAcknowledgerMillis();
+            int noAcknowledger = limits.waits().noAcknowledgerMillis();
             Blocking blocking = limits.blocking();
             Hooks hooks = limits.hooks();
             switch (parts[0]) {
@@ -274,10 +273,8 @@ final class Script {
                     lease,
                     100,
                     gather,
-                    drain,
-                    2_000,
+                    new Limits.Waits(drain, 2_000, noAcknowledger),
                     policies,
-                    noAcknowledger,
                     WhenArbiterLost.HOLD,
                     limits.storms(),
                     blocking,
@@ -724,8 +721,9 @@ final class Script {
             return;
         }
         say("group: epoch " + group.epoch() + ", primary " + group.primary() + ", " + phase(group.phase())
-                + ", commits wait for " + group.acknowledgers() + ", DNS shows epoch " + group.publishedEpoch()
-                + (group.pause() == null ? "" : ", paused")
+                + ", commits wait for " + group.acknowledgers() + ", DNS shows epoch "
+                + group.names().publishedEpoch()
+                + (group.maintenance().pause() == null ? "" : ", paused")
                 + (group.floor().isEmpty() ? "" : ", floor " + group.floor()));
         say("members: " + group.members().values().stream().map(Script::member).collect(Collectors.joining(", ")));
         Arbiter leading = leader;
@@ -771,7 +769,9 @@ final class Script {
             }
         }
         ClusterState numbered = new NameEntries.ServingChanged(
-                        new TreeMap<>(Map.of(GROUP, new Serving(group.serving().well(), addresses))), wall())
+                        new TreeMap<>(Map.of(
+                                GROUP, new Serving(group.names().serving().well(), addresses))),
+                        wall())
                 .applyTo(state, Long.MAX_VALUE);
         WantedNamesOfGroup.Reading reading =
                 new WantedNamesOfGroup("{group}-rw", "{group}-ro", 1).of(Objects.requireNonNull(numbered.group(GROUP)));

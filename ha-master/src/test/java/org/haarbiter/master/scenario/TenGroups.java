@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.hearing.Blocking;
+import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.Storms;
@@ -42,14 +43,13 @@ abstract class TenGroups {
             2_000,
             10,
             300,
-            5_000,
-            1_000,
+            new Limits.Waits(5_000, 1_000, 10_000),
             Policies.of(Policy.LOSSLESS),
-            10_000,
             WhenArbiterLost.HOLD,
             STORMS,
             Blocking.NONE,
-            10_000);
+            10_000,
+            Hooks.NONE);
     Arbiter arbiter = new Arbiter(limits, MASTERS, 0);
     ClusterState state = ClusterState.empty();
     long index;
@@ -81,10 +81,7 @@ abstract class TenGroups {
                 "mysql",
                 PositionKind.MYSQL_GTID,
                 Policy.LOSSLESS,
-                "a",
-                instance,
-                1,
-                "",
+                new MemberEntries.GroupAdopted.Start("a", instance, 1, ""),
                 false,
                 members,
                 "test",

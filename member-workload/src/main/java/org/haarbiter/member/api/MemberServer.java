@@ -134,7 +134,9 @@ public final class MemberServer implements AutoCloseable {
         this.copies = copies;
         this.upkeep = upkeep;
         this.limits = new Limits(settings);
-        this.search = settings.search() == null ? null : new Search(settings, settings.search());
+        this.search = settings.copies().search() == null
+                ? null
+                : new Search(settings, settings.copies().search());
         this.hosts = new HashSet<>(settings.names());
         hosts.add(settings.listen().host().toLowerCase(Locale.ROOT));
         this.server = HttpServer.create(

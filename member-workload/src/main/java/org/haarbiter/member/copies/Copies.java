@@ -20,16 +20,17 @@ public final class Copies implements AutoCloseable {
 
     /** Creates the copies; opens no connection yet. */
     public Copies(MemberSettings settings) {
-        settings.caches()
+        settings.copies()
+                .caches()
                 .forEach((centre, cache) -> caches.put(MemberSettings.cacheName(centre), new RedisCache(cache)));
         byName.putAll(caches);
-        MemberSettings.Search search = settings.search();
+        MemberSettings.Search search = settings.copies().search();
         if (search != null) {
             search.clusters()
                     .forEach((name, cluster) ->
                             byName.put(MemberSettings.clusterName(name), new SearchCluster(search.index(), cluster)));
         }
-        near = caches.get(MemberSettings.cacheName(settings.centre()));
+        near = caches.get(MemberSettings.cacheName(settings.copies().centre()));
     }
 
     /** All copies, by the names that people see. */

@@ -42,7 +42,7 @@ public final class Search {
     public Search(MemberSettings settings, MemberSettings.Search search) {
         this.settings = settings;
         this.search = search;
-        this.names = new Names(settings.dns());
+        this.names = new Names(settings.access().dns());
         // One account for all: the names may lead to any of them.
         this.rest = SearchCluster.rest(search.clusters().values().iterator().next());
     }

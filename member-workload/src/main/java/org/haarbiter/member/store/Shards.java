@@ -256,10 +256,12 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
      */
     public Shards(MemberSettings settings, int patienceMillis) throws IOException {
         this.settings = settings;
-        this.authority = settings.ca() == null ? null : new Authority(settings.ca());
+        this.authority = settings.access().ca() == null
+                ? null
+                : new Authority(settings.access().ca());
         this.outlets = settings.outlets();
         this.patienceNanos = TimeUnit.MILLISECONDS.toNanos(patienceMillis);
-        this.names = new Names(settings.dns());
+        this.names = new Names(settings.access().dns());
         writer.start();
         var unused = watch.scheduleWithFixedDelay(
                 () -> groups.values().forEach(Group::leave), WATCH_MILLIS, WATCH_MILLIS, TimeUnit.MILLISECONDS);
@@ -278,10 +280,10 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
         return groups.computeIfAbsent(name, missing -> {
             HikariConfig pool = new HikariConfig();
             pool.setPoolName(name);
-            GroupSource source = new GroupSource(names, leads, settings.credentials(), authority);
+            GroupSource source = new GroupSource(names, leads, settings.access().credentials(), authority);
             pool.setDataSource(source);
             pool.setTransactionIsolation("TRANSACTION_READ_COMMITTED");
-            pool.setMaximumPoolSize(settings.connections());
+            pool.setMaximumPoolSize(settings.access().connections());
             // 1,000 pools with a connection each would be 1,000 connections of each instance of the service.
             pool.setMinimumIdle(0);
             pool.setConnectionTimeout(1_000);
@@ -292,7 +294,8 @@ public final class Shards implements Bindings.Steps, AutoCloseable {
             pool.setInitializationFailTimeout(-1);
             pool.setScheduledExecutor(upkeep);
             pool.setExceptionOverrideClassName(EvictReadOnly.class.getName());
-            return new Group(new HikariDataSource(pool), source, settings.connections());
+            return new Group(
+                    new HikariDataSource(pool), source, settings.access().connections());
         });
     }
 

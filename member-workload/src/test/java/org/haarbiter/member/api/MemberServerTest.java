@@ -66,7 +66,7 @@ class MemberServerTest {
                 patience-millis: %d
                 groups: {a: {writes: 127.0.0.1, port: %d, buckets: 0-4095}}
                 """.formatted(listen, PATIENCE_MILLIS, mute.getLocalPort())));
-        Shards shards = new Shards(settings, settings.patienceMillis());
+        Shards shards = new Shards(settings, settings.access().patienceMillis());
         Copies copies = new Copies(settings);
         Bindings bindings = new Bindings(shards, MemberServer::unfinished);
         Upkeep upkeep = new Upkeep(settings, shards, bindings, copies, null);

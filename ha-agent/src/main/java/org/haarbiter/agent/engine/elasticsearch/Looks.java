@@ -19,10 +19,13 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.http.Rest;
 import org.haarbiter.http.RestProblem;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
 /** Asks a node how it is, and the elected node also about its cluster. One thread probes; any thread may ask what was seen. */
@@ -344,23 +347,23 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         long term = now.elected().equals(node.id()) ? Math.max(1, now.term()) : 0;
         String whole = now.incarnation().isEmpty() ? "" : now.uuid() + "/" + now.incarnation();
         return new Observation(
-                state,
-                detail,
-                node.process().instance() + "/" + now.incarnation(),
-                now.uuid(),
-                node.version(),
-                writable,
-                writable ? null : source,
-                receiving,
-                receiving && fed,
-                writable || !fed ? applied : checkpoints.ends(),
-                applied,
-                checkpoints.lagMillis(nanos),
-                checkpoints.askedMillis(nanos),
-                -1,
-                0,
+                new ServerStatus(
+                        state,
+                        detail,
+                        node.process().instance() + "/" + now.incarnation(),
+                        now.uuid(),
+                        node.version(),
+                        writable),
+                new ReplicationStatus(
+                        writable ? null : source,
+                        receiving,
+                        receiving && fed,
+                        writable || !fed ? applied : checkpoints.ends(),
+                        applied,
+                        checkpoints.lagMillis(nanos),
+                        checkpoints.askedMillis(nanos)),
+                new Acknowledgements(-1, 0, 0),
                 acknowledging,
-                0,
                 problems,
                 false,
                 upkeep.priority(),

@@ -22,10 +22,13 @@ import org.haarbiter.agent.engine.probe.Question;
 import org.haarbiter.agent.engine.probe.Unanswered;
 import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.WatchedProcess;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.GtidSet;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
 /** The engine SPI over a {@link MemoryServer}. */
@@ -108,23 +111,18 @@ public final class MemoryEngine implements Engine {
                     .filter(r -> r.acknowledges)
                     .count();
             return new Observation(
-                    ServerState.RUNNING,
-                    "",
-                    server.instance(),
-                    server.serverId(),
-                    "1",
-                    server.writable,
-                    server.source(),
-                    connected,
-                    true,
-                    server.executed().toString(),
-                    server.executed().toString(),
-                    0,
-                    connected ? 0 : -1,
-                    acknowledgers,
-                    server.acknowledgersRequired,
+                    new ServerStatus(
+                            ServerState.RUNNING, "", server.instance(), server.serverId(), "1", server.writable),
+                    new ReplicationStatus(
+                            server.source(),
+                            connected,
+                            true,
+                            server.executed().toString(),
+                            server.executed().toString(),
+                            0,
+                            connected ? 0 : -1),
+                    new Acknowledgements(acknowledgers, server.acknowledgersRequired, -1),
                     server.acknowledges,
-                    -1,
                     List.of());
         } finally {
             fleet.lock.unlock();

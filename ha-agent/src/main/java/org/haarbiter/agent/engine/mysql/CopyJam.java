@@ -83,7 +83,7 @@ final class CopyJam implements AutoCloseable {
      */
     void look(Line line, ServerProcess server, Replication now, long waitedMillis, long deadline) throws SqlProblem {
         long nanos = System.nanoTime();
-        if (now.acknowledgers() >= now.acknowledgersRequired()) {
+        if (now.semiSync().acknowledgers() >= now.semiSync().acknowledgersRequired()) {
             release();
         } else if ((asked || waitedMillis >= PATIENCE_MILLIS) && nanos - lookedNanos >= LOOK_NANOS) {
             lookedNanos = nanos;

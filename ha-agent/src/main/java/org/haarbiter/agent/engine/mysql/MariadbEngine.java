@@ -224,15 +224,17 @@ public final class MariadbEngine extends SqlEngine {
                         ? counters.named("Slave_received_heartbeats") + " " + channel.text(0, "Master_Log_File") + " "
                                 + channel.text(0, "Read_Master_Log_Pos")
                         : "",
-                settings.text(0, "REPLICA_ENABLED").equals("1"),
-                sourceSide,
-                (int) counters.number("Rpl_semi_sync_master_clients", -1),
-                waits ? 1 : 0,
-                counters.number("Rpl_semi_sync_master_wait_sessions", 0),
-                counters.number("Rpl_semi_sync_master_yes_tx", 0),
-                counters.number("Threads_connected", 0),
-                settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
-                counters.number("Connection_errors_max_connections", 0));
+                new Replication.SemiSyncState(
+                        settings.text(0, "REPLICA_ENABLED").equals("1"),
+                        sourceSide,
+                        (int) counters.number("Rpl_semi_sync_master_clients", -1),
+                        waits ? 1 : 0,
+                        counters.number("Rpl_semi_sync_master_wait_sessions", 0),
+                        counters.number("Rpl_semi_sync_master_yes_tx", 0)),
+                new Replication.Connections(
+                        counters.number("Threads_connected", 0),
+                        settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
+                        counters.number("Connection_errors_max_connections", 0)));
     }
 
     @Override
@@ -587,7 +589,7 @@ public final class MariadbEngine extends SqlEngine {
                     throw new EngineException(
                             aim + ": error " + now.applierErrno() + ": " + ApplierError.essence(now.applierError()));
                 }
-                if (now.sourceSide()) {
+                if (now.semiSync().sourceSide()) {
                     // Its applier's commits wait for acknowledgements of a replica that already has them: for ever.
                     run(aim, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
                 }
@@ -649,7 +651,7 @@ public final class MariadbEngine extends SqlEngine {
         if (now.source() != null) {
             run(aim, "STOP SLAVE; RESET SLAVE ALL", deadline);
         }
-        if (now.acknowledging()) {
+        if (now.semiSync().acknowledging()) {
             run(aim, "SET GLOBAL rpl_semi_sync_slave_enabled=0", deadline);
         }
         disturbedOthers();
@@ -665,7 +667,7 @@ public final class MariadbEngine extends SqlEngine {
         List<Rows> results =
                 run(aim + ": refusing writes", "SET GLOBAL read_only=1;" + POSITIONS + ";" + lookSql(), deadline);
         Replication now = fresh(results, 2);
-        String flag = now.acknowledging() != following.acknowledges()
+        String flag = now.semiSync().acknowledging() != following.acknowledges()
                 ? "SET GLOBAL rpl_semi_sync_slave_enabled=" + (following.acknowledges() ? 1 : 0) + ";"
                 : "";
         try {
@@ -694,7 +696,7 @@ public final class MariadbEngine extends SqlEngine {
         if (!flag.isEmpty()) {
             disturbedOthers();
         }
-        if (now.sourceSide()) {
+        if (now.semiSync().sourceSide()) {
             run(aim, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
         }
     }

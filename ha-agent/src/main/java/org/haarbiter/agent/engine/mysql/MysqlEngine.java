@@ -196,15 +196,17 @@ public final class MysqlEngine extends SqlEngine {
                         ? channel.text(0, "COUNT_RECEIVED_HEARTBEATS") + " "
                                 + channel.text(0, "LAST_HEARTBEAT_TIMESTAMP")
                         : "",
-                settings.text(0, "REPLICA_ENABLED").equals("1"),
-                sourceSide,
-                semiSync.source() ? (int) counters.number("Rpl_semi_sync_source_clients", -1) : -1,
-                waits ? (int) settings.number(0, "SOURCE_COUNT", 0) : 0,
-                counters.number("Rpl_semi_sync_source_wait_sessions", 0),
-                counters.number("Rpl_semi_sync_source_yes_tx", 0),
-                counters.number("Threads_connected", 0),
-                settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
-                counters.number("Connection_errors_max_connections", 0));
+                new Replication.SemiSyncState(
+                        settings.text(0, "REPLICA_ENABLED").equals("1"),
+                        sourceSide,
+                        semiSync.source() ? (int) counters.number("Rpl_semi_sync_source_clients", -1) : -1,
+                        waits ? (int) settings.number(0, "SOURCE_COUNT", 0) : 0,
+                        counters.number("Rpl_semi_sync_source_wait_sessions", 0),
+                        counters.number("Rpl_semi_sync_source_yes_tx", 0)),
+                new Replication.Connections(
+                        counters.number("Threads_connected", 0),
+                        settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
+                        counters.number("Connection_errors_max_connections", 0)));
     }
 
     private static Position plus(Position applied, String received) {
@@ -431,7 +433,9 @@ public final class MysqlEngine extends SqlEngine {
                     promotion.upTo(),
                     deadline);
         }
-        if (promotion.acknowledgers() == 0 && semiSync.source() && (before == null || before.sourceSide())) {
+        if (promotion.acknowledgers() == 0
+                && semiSync.source()
+                && (before == null || before.semiSync().sourceSide())) {
             runHeldUp("requiring no acknowledgement", NO_ACKNOWLEDGEMENT, deadline);
         }
         requirePermission(promotion, permitted, deadline);
@@ -453,7 +457,10 @@ public final class MysqlEngine extends SqlEngine {
      */
     private boolean commitsWait(@Nullable Replication before, long deadline) throws EngineException {
         return (before == null || before.source() == null)
-                && freshReplication("looking for commits that wait", deadline).waiting() > 0;
+                && freshReplication("looking for commits that wait", deadline)
+                                .semiSync()
+                                .waiting()
+                        > 0;
     }
 
     /**
@@ -493,7 +500,7 @@ public final class MysqlEngine extends SqlEngine {
                 throw new EngineException(
                         aim + ": error " + now.applierErrno() + ": " + ApplierError.essence(now.applierError()));
             }
-            if (!looked && now.sourceSide()) {
+            if (!looked && now.semiSync().sourceSide()) {
                 // Its applier's commits wait for acknowledgements of a replica that already has them: for ever.
                 runHeldUp(aim, NO_ACKNOWLEDGEMENT, deadline);
             }
@@ -546,7 +553,7 @@ public final class MysqlEngine extends SqlEngine {
             stopReplication(aim, deadline);
             run(aim, FORGET_SOURCE, deadline);
         }
-        if (semiSync.replica() && now.acknowledging()) {
+        if (semiSync.replica() && now.semiSync().acknowledging()) {
             run(aim, "SET GLOBAL rpl_semi_sync_replica_enabled=0", deadline);
         }
         disturbedOthers();
@@ -610,7 +617,7 @@ public final class MysqlEngine extends SqlEngine {
             throw notLoaded(aim + " with acknowledgements");
         }
         Replication now = refuseWrites(aim, deadline);
-        String flag = semiSync.replica() && now.acknowledging() != following.acknowledges()
+        String flag = semiSync.replica() && now.semiSync().acknowledging() != following.acknowledges()
                 ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (following.acknowledges() ? 1 : 0) + ";"
                 : "";
         if (following.source().equals(now.source()) && triesEachSecond(aim, deadline)) {
@@ -624,7 +631,7 @@ public final class MysqlEngine extends SqlEngine {
         if (!flag.isEmpty()) {
             disturbedOthers();
         }
-        if (now.sourceSide()) {
+        if (now.semiSync().sourceSide()) {
             // Last: it takes a second. Nobody waits any more for whom it would be a false yes: read-only is on.
             runHeldUp(aim, NO_ACKNOWLEDGEMENT, deadline);
         }
@@ -724,7 +731,7 @@ public final class MysqlEngine extends SqlEngine {
     private void killIfStranded(SqlProblem e) throws EngineException {
         ServerProcess server = server();
         Replication now = lastReplication();
-        if (e.code() != LOCK_WAIT_TIMEOUT || now == null || !now.sourceSide()) {
+        if (e.code() != LOCK_WAIT_TIMEOUT || now == null || !now.semiSync().sourceSide()) {
             return;
         }
         List<Rows> fenced = ask(

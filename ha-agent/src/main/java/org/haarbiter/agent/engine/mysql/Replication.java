@@ -15,16 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param applierErrno the error that stopped the applier; 0 for none
  * @param received everything held, received or applied
  * @param inputs a value that changes whenever something was heard from the source
- * @param acknowledging true if this server acknowledges what it receives, once its input runs
- * @param sourceSide true if commits here wait for acknowledgements, or would
- * @param acknowledgers replicas that acknowledge now; -1 if the plugin is missing
- * @param acknowledgersRequired how many acknowledgements a commit waits for without limit; also 0 if {@link SwitchedOff} says that
- *     some commits may not have waited
- * @param waiting commits that wait for an acknowledgement now
- * @param acknowledged commits that have been acknowledged since the start
- * @param connections clients connected now
- * @param connectionsLimit the most connections allowed
- * @param refusedConnections connections that have been turned away since the start
+ * @param semiSync the acknowledgements that the server gives and waits for
+ * @param connections the server's client connections
  */
 record Replication(
         @Nullable Endpoint source,
@@ -36,15 +28,35 @@ record Replication(
         String applierError,
         Position received,
         String inputs,
-        boolean acknowledging,
-        boolean sourceSide,
-        int acknowledgers,
-        int acknowledgersRequired,
-        long waiting,
-        long acknowledged,
-        long connections,
-        long connectionsLimit,
-        long refusedConnections) {
+        SemiSyncState semiSync,
+        Connections connections) {
+    /**
+     * The acknowledgements that the server gives and waits for.
+     *
+     * @param acknowledging true if this server acknowledges what it receives, once its input runs
+     * @param sourceSide true if commits here wait for acknowledgements, or would
+     * @param acknowledgers replicas that acknowledge now; -1 if the plugin is missing
+     * @param acknowledgersRequired how many acknowledgements a commit waits for without limit; also 0 if {@link SwitchedOff} says that
+     *     some commits may not have waited
+     * @param waiting commits that wait for an acknowledgement now
+     * @param acknowledged commits that have been acknowledged since the start
+     */
+    record SemiSyncState(
+            boolean acknowledging,
+            boolean sourceSide,
+            int acknowledgers,
+            int acknowledgersRequired,
+            long waiting,
+            long acknowledged) {}
+
+    /**
+     * The server's client connections.
+     *
+     * @param open clients connected now
+     * @param limit the most connections allowed
+     * @param refused connections that have been turned away since the start
+     */
+    record Connections(long open, long limit, long refused) {}
 
     /** The state of the receiving thread. */
     enum Input {
@@ -65,15 +77,8 @@ record Replication(
                 applierError,
                 received,
                 inputs,
-                acknowledging,
-                sourceSide,
-                acknowledgers,
-                acknowledgersRequired,
-                waiting,
-                acknowledged,
-                connections,
-                connectionsLimit,
-                refusedConnections);
+                semiSync,
+                connections);
     }
 
     /** True if received changes are being applied without error, or if there is no source. */

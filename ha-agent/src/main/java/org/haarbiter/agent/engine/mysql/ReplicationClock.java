@@ -31,12 +31,14 @@ final class ReplicationClock {
     /** Takes in a probe of the server. A source that is seen for the first time counts as not heard yet. */
     void saw(Replication replication, Position applied, long nowNanos) {
         sawNanos = nowNanos;
-        boolean stuck = waits && replication.waiting() > 0 && replication.acknowledged() == acknowledged;
+        boolean stuck = waits
+                && replication.semiSync().waiting() > 0
+                && replication.semiSync().acknowledged() == acknowledged;
         if (!stuck) {
             waitingNanos = nowNanos;
         }
-        waits = replication.waiting() > 0;
-        acknowledged = replication.acknowledged();
+        waits = replication.semiSync().waiting() > 0;
+        acknowledged = replication.semiSync().acknowledged();
         Endpoint present = replication.source();
         String marks = replication.inputs() + " " + replication.received();
         if (present == null || !present.equals(source)) {

@@ -52,7 +52,7 @@ final class SenderJam {
 
     /** Checks a server that takes writes for a stuck sender, and tries to free it. */
     void look(Line line, ServerProcess server, Replication now, long deadline) throws SqlProblem {
-        if (now.acknowledgers() >= now.acknowledgersRequired()) {
+        if (now.semiSync().acknowledgers() >= now.semiSync().acknowledgersRequired()) {
             found = 0;
         } else if (System.nanoTime() - nextNanos >= 0) {
             found = isEnding(line, server, deadline) ? found + 1 : 0;

@@ -33,11 +33,14 @@ import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.DeathWatch;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.WatchedProcess;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Setup;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -746,7 +749,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             if (answer.writable()) {
                 jam.look(status, server, answer.applied(), now, deadline);
                 copyJam.look(status, server, now, clock.waitingMillis(), deadline);
-                heldLock.look(status, server, answer.applied(), now.waiting() > 0, deadline);
+                heldLock.look(status, server, answer.applied(), now.semiSync().waiting() > 0, deadline);
                 addIfAny(problems, jam.problem(now));
                 addIfAny(problems, heldLock.problem());
                 if (senderJam != null) {
@@ -814,7 +817,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                         now,
                         follows ? clock.lagMillis(nanos) : -1,
                         follows ? clock.heardMillis(nanos) : -1,
-                        now == null || now.acknowledgers() < 0 ? -1 : clock.waitingMillis(),
+                        now == null || now.semiSync().acknowledgers() < 0 ? -1 : clock.waitingMillis(),
                         problems,
                         Fitness.UNKNOWN
                                 .withObstacles(obstacles)
@@ -836,33 +839,31 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             List<String> problems,
             Fitness fitness) {
         return new Observation(
-                        state,
-                        detail,
-                        instance,
-                        answer.serverId(),
-                        answer.version(),
-                        answer.writable(),
-                        now == null ? null : now.source(),
-                        now != null && now.input() == Replication.Input.RUNNING,
-                        now != null && now.applying(),
-                        now == null
-                                ? answer.applied().toString()
-                                : now.received().toString(),
-                        answer.applied().toString(),
-                        lagMillis,
-                        heardMillis,
-                        now == null ? -1 : now.acknowledgers(),
-                        now == null ? 0 : now.acknowledgersRequired(),
-                        now != null && now.acknowledging(),
-                        waitingMillis,
+                        new ServerStatus(
+                                state, detail, instance, answer.serverId(), answer.version(), answer.writable()),
+                        new ReplicationStatus(
+                                now == null ? null : now.source(),
+                                now != null && now.input() == Replication.Input.RUNNING,
+                                now != null && now.applying(),
+                                now == null
+                                        ? answer.applied().toString()
+                                        : now.received().toString(),
+                                answer.applied().toString(),
+                                lagMillis,
+                                heardMillis),
+                        new Acknowledgements(
+                                now == null ? -1 : now.semiSync().acknowledgers(),
+                                now == null ? 0 : now.semiSync().acknowledgersRequired(),
+                                waitingMillis),
+                        now != null && now.semiSync().acknowledging(),
                         problems)
                 .withFitness(SourceRefusal.fitness(answer, now, fitness, lostMillis()))
                 .droppingAtRestart(restartDrops());
     }
 
     private @Nullable String full(Replication now) {
-        turnedAway.saw(now.refusedConnections());
-        return turnedAway.sentence(now.connections(), now.connectionsLimit());
+        turnedAway.saw(now.connections().refused());
+        return turnedAway.sentence(now.connections().open(), now.connections().limit());
     }
 
     static void addIfAny(List<String> problems, @Nullable String sentence) {
@@ -1232,7 +1233,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     /** Throws where commits don't wait for so many acknowledgements. */
     final void expectAcknowledgers(String aim, int before, long deadline) throws EngineException {
-        int now = freshReplication(aim, deadline).acknowledgersRequired();
+        int now = freshReplication(aim, deadline).semiSync().acknowledgersRequired();
         if (now != before) {
             throw new EngineException(aim + ": commits wait for " + now + " (must be " + before
                     + " still): somebody else has changed it");
@@ -1318,7 +1319,9 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * for no other replica, so {@link #NEW_BINARY_LOG} isn't needed.
      */
     static boolean followed(@Nullable Replication before, Promotion promotion) {
-        return before != null && promotion.acknowledgers() > 0 && before.acknowledgers() >= promotion.acknowledgers();
+        return before != null
+                && promotion.acknowledgers() > 0
+                && before.semiSync().acknowledgers() >= promotion.acknowledgers();
     }
 
     /** True if the server still receives, as it does from the drained primary in a planned switch. */

@@ -74,8 +74,8 @@ final class WriteJam {
     String problem(Replication now) {
         return usualLimit == 0
                 ? null
-                : "waiting clients left no room for replicas, so max_connections is " + now.connectionsLimit()
-                        + " for now: raise it from " + usualLimit;
+                : "waiting clients left no room for replicas, so max_connections is "
+                        + now.connections().limit() + " for now: raise it from " + usualLimit;
     }
 
     /** Checks a server that takes writes for both obstacles, and removes them. */
@@ -95,9 +95,9 @@ final class WriteJam {
     }
 
     private void makeRoom(Line line, ServerProcess server, Replication now, long deadline) throws SqlProblem {
-        boolean lacking = now.acknowledgers() < now.acknowledgersRequired();
-        long limit = now.connectionsLimit();
-        if (lacking && now.connections() >= limit && (usualLimit == 0 || limit < 2 * usualLimit)) {
+        boolean lacking = now.semiSync().acknowledgers() < now.semiSync().acknowledgersRequired();
+        long limit = now.connections().limit();
+        if (lacking && now.connections().open() >= limit && (usualLimit == 0 || limit < 2 * usualLimit)) {
             long usual = usualLimit == 0 ? limit : usualLimit;
             // Replicas are told of settings that differ, and bear a limit that is doubled.
             long more = Math.min(limit + Math.max(LEAST_ROOM, usual / 10), Math.max(2 * usual, usual + LEAST_ROOM));
@@ -107,7 +107,7 @@ final class WriteJam {
                     limit);
             line.run(server, "SET GLOBAL max_connections=" + more, deadline);
             usualLimit = usual;
-        } else if (usualLimit > 0 && !lacking && now.connections() * 10 < usualLimit * 9) {
+        } else if (usualLimit > 0 && !lacking && now.connections().open() * 10 < usualLimit * 9) {
             LOG.info("max_connections is {} again", usualLimit);
             line.run(server, "SET GLOBAL max_connections=" + usualLimit, deadline);
             usualLimit = 0;
@@ -125,7 +125,7 @@ final class WriteJam {
                 newest = fresh.connectionId();
             }
             lookedNanos = nanos;
-        } else if (now.waiting() == 0 && nanos - lookedNanos >= LOOK_NANOS) {
+        } else if (now.semiSync().waiting() == 0 && nanos - lookedNanos >= LOOK_NANOS) {
             lookedNanos = nanos;
             List<Long> older = inTheWay(
                     line.run(server, sessionsSql, deadline).get(0), newest, (nanos - openedNanos) / 1_000_000_000);

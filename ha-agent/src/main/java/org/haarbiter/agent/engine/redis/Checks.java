@@ -136,19 +136,19 @@ final class Checks {
                 found.add(ends);
             }
             ServerInfo info = ServerInfo.parse(Link.text(said.get(0)));
-            StartFile file = startsFenced(info.configFile(), found);
+            StartFile file = startsFenced(info.run().configFile(), found);
             Matcher sentinel = SENTINEL.matcher(Link.text(said.get(4)));
             if (sentinel.find()) {
                 found.add("a Redis Sentinel at " + sentinel.group(1)
                         + " watches this server, and would switch it, too: redis-cli -h " + sentinel.group(1)
                         + " -p 26379 SENTINEL REMOVE NAME, for each Sentinel");
             }
-            if (info.clustered()) {
+            if (info.run().clustered()) {
                 found.add("cluster-enabled is yes (must be no): Redis Cluster chooses primaries by itself");
             }
             Map<String, String> live = LiveSettings.map(said.get(1));
             if (file != null) {
-                file.losses(info.version(), live.getOrDefault("appendonly", ""), texts(said.get(2)), found);
+                file.losses(info.run().version(), live.getOrDefault("appendonly", ""), texts(said.get(2)), found);
             }
             if (!live.isEmpty()) {
                 values(live, found);
@@ -201,7 +201,7 @@ final class Checks {
             known = accounts.digests(
                     lines.stream().map(Link::text).toList(),
                     List.of(settings.agent().user(), settings.masterUser(live)),
-                    info.version(),
+                    info.run().version(),
                     settings.masterPassword(live));
         } else if (Link.text(list).startsWith("NOPERM")) {
             found.add(Sighting.NOTE + "whether replicas have the same accounts isn't known: ACL SETUSER "

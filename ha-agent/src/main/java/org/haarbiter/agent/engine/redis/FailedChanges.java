@@ -18,17 +18,17 @@ final class FailedChanges {
         }
         // Who follows on from what it has remembers its own history beside its source's; a copy brings that one alone.
         boolean replaced = !history.isEmpty()
-                && !info.id().equals(history)
-                && info.olderId().isEmpty();
+                && !info.history().id().equals(history)
+                && info.history().olderId().isEmpty();
         if (replaced || copied) {
             copied = false;
             madeGood = seen;
         }
-        if (info.failedChanges() < madeGood) {
+        if (info.link().failedChanges() < madeGood) {
             madeGood = 0;
         }
-        history = info.id();
-        seen = info.failedChanges();
+        history = info.history().id();
+        seen = info.link().failedChanges();
     }
 
     /** Notes that the server got a full copy, which may have taken less time than lies between two probes. */
@@ -38,6 +38,6 @@ final class FailedChanges {
 
     /** The number of changes that the server lacks. */
     long left(ServerInfo info) {
-        return Math.max(0, info.failedChanges() - madeGood);
+        return Math.max(0, info.link().failedChanges() - madeGood);
     }
 }

@@ -88,14 +88,15 @@ final class Keeping {
         }
         long lost = before == null ? -1 : same ? before.lostMillis() : lost(before, info);
         boolean wholeBefore = before != null && !before.keeps().equals(NOTHING);
-        boolean unflushed = live.flushesLater() && (info.saving() || info.rewritesLog());
+        boolean unflushed =
+                live.flushesLater() && (info.files().saving() || info.files().rewritesLog());
         // While the file is written anew after a copy, or since it was switched on, the one on the disk is an old one.
-        boolean whole = info.logEnabled()
-                && !info.logFailed()
+        boolean whole = info.files().logEnabled()
+                && !info.files().logFailed()
                 && !info.syncing()
                 && !unflushed
-                && (!info.rewritesLog() || wholeBefore);
-        boolean follows = info.source() != null && info.linkUp() && !info.syncing();
+                && (!info.files().rewritesLog() || wholeBefore);
+        boolean follows = info.source() != null && info.link().up() && !info.syncing();
         String opened = info.closed() ? "" : instance;
         if (!opened.equals(open)) {
             open = opened;
@@ -128,7 +129,9 @@ final class Keeping {
     private static long lost(String kept, ServerInfo restarted) {
         // Where nothing was there to be read, nothing was kept, whatever the settings say.
         // What failed while the file was read isn't there either.
-        if (!restarted.logEnabled() || restarted.keys() == 0 || restarted.failedChanges() > 0) {
+        if (!restarted.files().logEnabled()
+                || restarted.memory().keys() == 0
+                || restarted.link().failedChanges() > 0) {
             return -1;
         }
         return switch (kept) {

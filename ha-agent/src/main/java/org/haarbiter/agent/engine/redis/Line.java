@@ -110,7 +110,7 @@ final class Line implements AutoCloseable {
             Object said = fresh.all(deadlineNanos, WHO).get(0);
             if (said instanceof byte[] info
                     && !server.runId().isEmpty()
-                    && !ServerInfo.parse(Link.text(info)).runId().equals(server.runId())) {
+                    && !ServerInfo.parse(Link.text(info)).run().id().equals(server.runId())) {
                 throw RedisProblem.lost("another process serves the address now");
             }
         } catch (RedisProblem e) {

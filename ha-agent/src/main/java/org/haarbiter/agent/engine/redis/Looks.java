@@ -17,8 +17,11 @@ import org.haarbiter.agent.process.DeathWatch;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.UnixSocket;
 import org.haarbiter.agent.process.WatchedProcess;
+import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.ServerStatus;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -174,12 +177,12 @@ final class Looks implements Question<Attached> {
     /** Finds the process that has given this answer. */
     private void adopt(ServerInfo info) throws Unanswered {
         Attached known = watched.server();
-        if (known != null && known.runId().equals(info.runId()) && watched.alive()) {
+        if (known != null && known.runId().equals(info.run().id()) && watched.alive()) {
             return;
         }
         Path socket = settings.socket();
         try {
-            int pid = info.processId();
+            int pid = info.run().processId();
             if (socket != null) {
                 try (UnixSocket peer = UnixSocket.connect(socket)) {
                     pid = peer.peerPid();
@@ -200,7 +203,7 @@ final class Looks implements Question<Attached> {
                 process.close();
                 throw Unanswered.lost("its sockets take connections until its memory is freed");
             }
-            become(new Attached(process, info.runId()));
+            become(new Attached(process, info.run().id()));
         } catch (IOException e) {
             throw stranger("its process isn't known: " + e.getMessage());
         }
@@ -247,21 +250,25 @@ final class Looks implements Question<Attached> {
         if (clocked) {
             clock.saw(info, System.nanoTime());
             failures.saw(info);
-            turnedAway.saw(info.refusedClients());
+            turnedAway.saw(info.clients().refused());
         }
         boolean drained = live != null && live.drained();
         if (info.primary() && live != null && !drained && live.pingSeconds() == LiveSettings.NO_PINGS) {
             problems.add("repl-ping-replica-period is " + LiveSettings.NO_PINGS + ", as a switch leaves it that was"
                     + " interrupted (must be 1): CONFIG SET repl-ping-replica-period 1");
         }
-        if (info.source() != null && !info.linkUp() && !info.syncing() && info.linkDownSeconds() >= LINK_DOWN_SECONDS) {
-            problems.add("it has not received from " + info.source() + " for " + info.linkDownSeconds()
-                    + " s: the server's log says why");
+        if (info.source() != null
+                && !info.link().up()
+                && !info.syncing()
+                && info.link().downSeconds() >= LINK_DOWN_SECONDS) {
+            problems.add("it has not received from " + info.source() + " for "
+                    + info.link().downSeconds() + " s: the server's log says why");
         }
         if (info.outOfMemory()) {
             problems.add((info.primary() ? "it refuses" : "once promoted it would refuse")
-                    + " writes (OOM): it uses " + (info.memory() >> 20) + " MB, maxmemory is "
-                    + (info.memoryLimit() >> 20) + " MB, and " + info.memoryPolicy()
+                    + " writes (OOM): it uses " + (info.memory().used() >> 20) + " MB, maxmemory is "
+                    + (info.memory().limit() >> 20) + " MB, and "
+                    + info.memory().policy()
                     + " lets no key go: raise maxmemory or delete keys");
         }
         boolean unsaved = !info.primary() && stopsUnsaved(info, live);
@@ -275,10 +282,10 @@ final class Looks implements Question<Attached> {
             problems.add("is promoted last, since changes of its primary failed here (" + failed
                     + "), so that its data differs: mend what the server's log says, then hactl rebuild");
         }
-        replicaMayBePaused = !info.primary() && info.waitingClients() > 0;
-        upkeep.sawFailover(info.failingOver());
-        upkeep.sawWaiting(info.primary() && !drained && info.waitingClients() > 0);
-        if (info.failingOver()) {
+        replicaMayBePaused = !info.primary() && info.clients().waiting() > 0;
+        upkeep.sawFailover(info.role().failingOver());
+        upkeep.sawWaiting(info.primary() && !drained && info.clients().waiting() > 0);
+        if (info.role().failingOver()) {
             problems.add(
                     "its clients' writes wait for a FAILOVER that somebody has given: the agent ends it in a moment");
         }
@@ -308,39 +315,41 @@ final class Looks implements Question<Attached> {
         boolean open = info.primary() ? !drained : !info.readOnly();
         boolean follows = info.source() != null;
         return new Observation(
-                state,
-                detail,
-                server.instance(),
-                settings.address().toString(),
-                info.version(),
-                open && !info.loading(),
-                info.source(),
-                follows && (info.linkUp() || info.syncing()),
-                follows && info.linkUp() && !info.syncing() && !info.loading(),
-                position,
-                position,
-                follows && info.linkUp() ? 0 : -1,
-                follows ? clock.heardMillis(System.nanoTime()) : -1,
-                info.acknowledgers(
-                        live == null || live.lagLimitSeconds() == 0
-                                ? LiveSettings.USUAL_LAG_LIMIT_SECONDS
-                                : live.lagLimitSeconds()),
-                live == null ? 0 : live.acknowledgersRequired(),
+                new ServerStatus(
+                        state,
+                        detail,
+                        server.instance(),
+                        settings.address().toString(),
+                        info.run().version(),
+                        open && !info.loading()),
+                new ReplicationStatus(
+                        info.source(),
+                        follows && (info.link().up() || info.syncing()),
+                        follows && info.link().up() && !info.syncing() && !info.loading(),
+                        position,
+                        position,
+                        follows && info.link().up() ? 0 : -1,
+                        follows ? clock.heardMillis(System.nanoTime()) : -1),
+                new Acknowledgements(
+                        info.acknowledgers(
+                                live == null || live.lagLimitSeconds() == 0
+                                        ? LiveSettings.USUAL_LAG_LIMIT_SECONDS
+                                        : live.lagLimitSeconds()),
+                        live == null ? 0 : live.acknowledgersRequired(),
+                        0),
                 acknowledging,
-                0,
                 problems,
-                false,
-                // 0 is never.
-                info.priority() > 0 && (unsaved || upkeep.lastChoice() || failed > 0)
+                false, // 0 is never.
+                info.role().priority() > 0 && (unsaved || upkeep.lastChoice() || failed > 0)
                         ? Observation.LAST_PRIORITY
-                        : info.priority(),
+                        : info.role().priority(),
                 null,
                 new Fitness(
                         obstacles,
                         Collections.emptySortedMap(),
                         "",
                         keeping.saw(server.instance(), info, live, System.nanoTime()),
-                        info.keys() == 0 && !info.loading() && !info.syncing(),
+                        info.memory().keys() == 0 && !info.loading() && !info.syncing(),
                         false,
                         upkeep.setup()),
                 !info.loading(),
@@ -349,7 +358,7 @@ final class Looks implements Question<Attached> {
 
     /** True if a failed snapshot would make this server refuse writes as a primary. */
     private static boolean stopsUnsaved(ServerInfo info, @Nullable LiveSettings live) {
-        return info.saveFailed()
+        return info.files().saveFailed()
                 && live != null
                 && live.stopsOnSaveError()
                 && !live.saves().isEmpty();
@@ -357,7 +366,7 @@ final class Looks implements Question<Attached> {
 
     /** The reason why the server turns clients or writes away; null if it doesn't. */
     private @Nullable String refusing(ServerInfo info, @Nullable LiveSettings live) {
-        String full = turnedAway.sentence(info.clients(), info.clientsLimit());
+        String full = turnedAway.sentence(info.clients().open(), info.clients().limit());
         if (full != null || !info.primary()) {
             return full;
         }
@@ -365,7 +374,7 @@ final class Looks implements Question<Attached> {
             return "it refuses writes (MISCONF): the last snapshot couldn't be written; its log says why (no room, or no"
                     + " right to write in its directory)";
         }
-        return info.logEnabled() && info.logFailed()
+        return info.files().logEnabled() && info.files().logFailed()
                 ? "it refuses writes (MISCONF): its append-only file can't be written; its log says why"
                 : null;
     }

@@ -536,7 +536,7 @@ final class Orders {
      */
     private boolean asksAgain(ServerInfo info) {
         long now = System.nanoTime();
-        if (info.linkUp() || info.syncing() || asks >= MOST_ASKS || now - askAgainNanos < 0) {
+        if (info.link().up() || info.syncing() || asks >= MOST_ASKS || now - askAgainNanos < 0) {
             return false;
         }
         asks++;

@@ -59,7 +59,10 @@ final class RdbSurplus {
         }
         // The same for the same surplus: the primary may have gone on meanwhile, but never has this.
         String name = "surplus-" + settings.address().toString().replaceAll("[^0-9A-Za-z.]", "-") + "-"
-                + info.id().substring(0, Math.min(12, info.id().length())) + "-" + info.offset();
+                + info.history()
+                        .id()
+                        .substring(0, Math.min(12, info.history().id().length())) + "-"
+                + info.history().offset();
         Path file = directory.resolve(name + ".rdb");
         Path part = directory.resolve(name + ".rdb.part");
         Path note = directory.resolve(name + ".txt");
@@ -91,7 +94,8 @@ final class RdbSurplus {
     }
 
     private String about(ServerInfo info, Position surplus, String primaryPosition) {
-        return "A snapshot of the Redis server at " + settings.address() + ", all of it: " + info.keys() + " keys.\n"
+        return "A snapshot of the Redis server at " + settings.address() + ", all of it: "
+                + info.memory().keys() + " keys.\n"
                 + "taken: " + Instant.now().truncatedTo(ChronoUnit.SECONDS) + "\n"
                 + "its position: " + info.position() + "\n"
                 + "the primary's position: " + primaryPosition + "\n"
@@ -125,7 +129,7 @@ final class RdbSurplus {
                             .get(0));
             line.run(server, deadline, new String[] {"BGSAVE"});
             ServerInfo after = awaitSaved(server, deadline);
-            if (after.saveFailed()) {
+            if (after.files().saveFailed()) {
                 throw new EngineException(AIM + ": the server couldn't write its snapshot to " + where.get("dir")
                         + ": its log says why (no room, or no right to write there)");
             }
@@ -145,7 +149,7 @@ final class RdbSurplus {
     private ServerInfo awaitSaved(Attached server, long deadline) throws EngineException {
         while (true) {
             ServerInfo info = look(server, deadline);
-            if (!info.saving()) {
+            if (!info.files().saving()) {
                 return info;
             }
             if (System.nanoTime() - deadline > 0) {

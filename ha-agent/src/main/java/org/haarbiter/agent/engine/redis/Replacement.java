@@ -37,7 +37,7 @@ final class Replacement {
         }
         boolean wasWhole = marker.note() == null;
         mark(aim, donor, before.position());
-        String history = before.id();
+        String history = before.history().id();
         try {
             history = tell(aim, server, donor);
             awaitCopy(aim, server, donor, history, progress, deadline);
@@ -88,7 +88,7 @@ final class Replacement {
                         new String[] {"REPLICAOF", donor.host(), Integer.toString(donor.port())})
                 .get(1);
         order(aim, server, writesNeed(live.minReplicas(), live.lagLimitSeconds()));
-        return ServerInfo.parse(Link.text(begun)).id();
+        return ServerInfo.parse(Link.text(begun)).history().id();
     }
 
     private static String[] writesNeed(int replicas, int lagLimitSeconds) {
@@ -121,9 +121,9 @@ final class Replacement {
             }
             // Since Redis 8 a child of the donor sends the copy, and finishes it though the donor has died. Only with a
             // whole copy does the server take over the donor's history.
-            boolean replaced = info.linkUp() || !info.id().equals(formerId);
+            boolean replaced = info.link().up() || !info.history().id().equals(formerId);
             if (replaced && !info.syncing() && !info.loading()) {
-                progress.at("the copy is whole", info.copiedBytes(), -1);
+                progress.at("the copy is whole", info.link().copiedBytes(), -1);
                 return;
             }
             if (info.syncing()) {
@@ -142,8 +142,8 @@ final class Replacement {
                 told = now;
                 progress.at(
                         info.loading() ? "reading the copy" : info.syncing() ? "copying" : "reaching the donor",
-                        info.copiedBytes(),
-                        info.copyBytes() > 0 ? info.copyBytes() : -1);
+                        info.link().copiedBytes(),
+                        info.link().copyBytes() > 0 ? info.link().copyBytes() : -1);
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
@@ -161,7 +161,9 @@ final class Replacement {
         try {
             order(aim, server, Orders.STOP_FOLLOWING);
             ServerInfo after = look(aim, server);
-            boolean same = before != null && after.id().equals(history) && after.keys() == before.keys();
+            boolean same = before != null
+                    && after.history().id().equals(history)
+                    && after.memory().keys() == before.memory().keys();
             if (same) {
                 marker.remove();
                 end = failure.getMessage() + "; the data is as before";

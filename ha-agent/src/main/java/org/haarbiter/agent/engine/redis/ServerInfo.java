@@ -11,72 +11,120 @@ import org.jspecify.annotations.Nullable;
 /**
  * The server's answer to {@code INFO}.
  *
- * @param processId the pid in the server's own pid namespace; 0 if it isn't reported
- * @param configFile empty if the server was started without a configuration file
+ * @param run this run of the server
  * @param loading true if the server reads its data from a file, or the copy that its source has sent
- * @param source the source that the server follows; null for a primary, and for a server that follows {@link #NOBODY}
- * @param failingOver true if somebody has given {@code FAILOVER}: clients' writes wait until the replica that is to take over has
- *     everything
- * @param linkUp true if the server receives from its source
- * @param syncing true if a full copy of the source's data is on its way or being read: the server's former data is worthless
- * @param offset bytes of the replication stream that the server has processed
- * @param olderId the history before the present one; empty if there is none
- * @param olderOffset the server's offset in that older history
- * @param lastIoSeconds the time since the source was heard; -1 if there is no connection
- * @param linkDownSeconds the time since the connection ended; -1 if it is up or never was
+ * @param role the server's role
+ * @param link the replica's connection to its source
+ * @param history the replication stream that the server holds
  * @param followers for each attached replica that has all the data, the seconds since its last acknowledgement
- * @param keys the number of keys in all databases
- * @param expiring the number of keys that have a time to live
- * @param memory bytes that count for {@code maxmemory}; on a replica without the memory of its connections
- * @param memoryLimit {@code maxmemory}; 0 for none
- * @param memoryPolicy which keys are evicted when the limit is reached
- * @param clients connections, replicas' among them
- * @param waitingClients connections whose command waits: for an element of a list, for replicas, for the end of a pause
- * @param refusedClients connections that were refused since the start because there were too many
- * @param failedChanges the source's changes that failed here since the start, so that the server lacks them; always 0 before Redis
- *     7.0
- * @param saveFailed true if the last snapshot couldn't be written
- * @param rewritesLog true if the append-only file is being rewritten, or is about to be
- * @param logFailed true if the append-only file can't be written
+ * @param memory the keys, and the memory that they take
+ * @param clients the server's connections
+ * @param files the snapshot and the append-only file
  */
 record ServerInfo(
-        String version,
-        String runId,
-        int processId,
-        String configFile,
-        boolean clustered,
+        Run run,
         boolean loading,
-        boolean primary,
-        @Nullable Endpoint source,
-        boolean failingOver,
-        boolean linkUp,
-        boolean syncing,
-        boolean readOnly,
-        int priority,
-        long offset,
-        String id,
-        String olderId,
-        long olderOffset,
-        long lastIoSeconds,
-        long linkDownSeconds,
+        Role role,
+        SourceLink link,
+        History history,
         List<Integer> followers,
-        long keys,
-        long expiring,
-        long memory,
-        long memoryLimit,
-        String memoryPolicy,
-        long clients,
-        long clientsLimit,
-        long waitingClients,
-        long refusedClients,
-        long failedChanges,
-        boolean saving,
-        boolean saveFailed,
-        boolean logEnabled,
-        boolean rewritesLog,
-        boolean logFailed,
-        long copiedBytes,
-        long copyBytes) {
+        Memory memory,
+        Clients clients,
+        Files files) {
+    /**
+     * This run of the server.
+     *
+     * @param processId the pid in the server's own pid namespace; 0 if it isn't reported
+     * @param configFile empty if the server was started without a configuration file
+     */
+    record Run(String version, String id, int processId, String configFile, boolean clustered) {}
+
+    /**
+     * The replica's connection to its source.
+     *
+     * @param up true if the server receives from its source
+     * @param syncing true if a full copy of the source's data is on its way or being read: the server's former data is worthless
+     * @param lastIoSeconds the time since the source was heard; -1 if there is no connection
+     * @param downSeconds the time since the connection ended; -1 if it is up or never was
+     * @param failedChanges the source's changes that failed here since the start, so that the server lacks them; always 0 before Redis
+     *     7.0
+     */
+    record SourceLink(
+            boolean up,
+            boolean syncing,
+            long lastIoSeconds,
+            long downSeconds,
+            long failedChanges,
+            long copiedBytes,
+            long copyBytes) {}
+
+    /**
+     * The server's role.
+     *
+     * @param source the source that the server follows; null for a primary, and for a server that follows {@link #NOBODY}
+     * @param failingOver true if somebody has given {@code FAILOVER}: clients' writes wait until the replica that is to take over has
+     *     everything
+     */
+    record Role(boolean primary, @Nullable Endpoint source, boolean failingOver, boolean readOnly, int priority) {}
+
+    /**
+     * The replication stream that the server holds.
+     *
+     * @param offset bytes of the replication stream that the server has processed
+     * @param olderId the history before the present one; empty if there is none
+     * @param olderOffset the server's offset in that older history
+     */
+    record History(long offset, String id, String olderId, long olderOffset) {}
+
+    /**
+     * The keys, and the memory that they take.
+     *
+     * @param keys the number of keys in all databases
+     * @param expiring the number of keys that have a time to live
+     * @param used bytes that count for {@code maxmemory}; on a replica without the memory of its connections
+     * @param limit {@code maxmemory}; 0 for none
+     * @param policy which keys are evicted when the limit is reached
+     */
+    record Memory(long keys, long expiring, long used, long limit, String policy) {}
+
+    /**
+     * The server's connections.
+     *
+     * @param open connections, replicas' among them
+     * @param waiting connections whose command waits: for an element of a list, for replicas, for the end of a pause
+     * @param refused connections that were refused since the start because there were too many
+     */
+    record Clients(long open, long limit, long waiting, long refused) {}
+
+    /**
+     * The snapshot and the append-only file.
+     *
+     * @param saveFailed true if the last snapshot couldn't be written
+     * @param rewritesLog true if the append-only file is being rewritten, or is about to be
+     * @param logFailed true if the append-only file can't be written
+     */
+    record Files(boolean saving, boolean saveFailed, boolean logEnabled, boolean rewritesLog, boolean logFailed) {}
+
+    /** See {@link SourceLink#syncing}. */
+    boolean syncing() {
+        return link.syncing();
+    }
+
+    /** See {@link Role#primary}. */
+    boolean primary() {
+        return role.primary();
+    }
+
+    /** See {@link Role#source}. */
+    @Nullable
+    Endpoint source() {
+        return role.source();
+    }
+
+    /** See {@link Role#readOnly}. */
+    boolean readOnly() {
+        return role.readOnly();
+    }
 
     /** The source for a server that is to follow nobody and take no writes: nothing listens at this address. */
     static final Endpoint NOBODY = new Endpoint("127.0.0.1", 1);
@@ -130,47 +178,54 @@ record ServerInfo(
         String older = f.text("master_replid2");
         boolean went = !older.isEmpty() && !older.equals(NO_ID) && f.number("second_repl_offset", -1) > 1;
         return new ServerInfo(
-                f.has("valkey_version") ? f.text("valkey_version") : f.text("redis_version"),
-                f.text("run_id"),
-                (int) f.number("process_id", 0),
-                f.text("config_file"),
-                f.flag("cluster_enabled"),
+                new Run(
+                        f.has("valkey_version") ? f.text("valkey_version") : f.text("redis_version"),
+                        f.text("run_id"),
+                        (int) f.number("process_id", 0),
+                        f.text("config_file"),
+                        f.flag("cluster_enabled")),
                 f.flag("loading") || f.flag("async_loading"),
-                primary,
-                NOBODY.equals(source) ? null : source,
-                f.has("master_failover_state")
-                        && !f.text("master_failover_state").equals("no-failover"),
-                f.text("master_link_status").equals("up"),
-                syncing,
-                !f.has("slave_read_only") || f.flag("slave_read_only"),
-                (int) f.number("slave_priority", org.haarbiter.agent.engine.Observation.USUAL_PRIORITY),
-                processed,
-                f.text("master_replid"),
-                went ? older : "",
-                went ? f.number("second_repl_offset", 1) - 1 : 0,
-                f.number("master_last_io_seconds_ago", -1),
-                f.number("master_link_down_since_seconds", -1),
+                new Role(
+                        primary,
+                        NOBODY.equals(source) ? null : source,
+                        f.has("master_failover_state")
+                                && !f.text("master_failover_state").equals("no-failover"),
+                        !f.has("slave_read_only") || f.flag("slave_read_only"),
+                        (int) f.number("slave_priority", org.haarbiter.agent.engine.Observation.USUAL_PRIORITY)),
+                new SourceLink(
+                        f.text("master_link_status").equals("up"),
+                        syncing,
+                        f.number("master_last_io_seconds_ago", -1),
+                        f.number("master_link_down_since_seconds", -1),
+                        primary ? 0 : f.number("unexpected_error_replies", 0),
+                        f.number("master_sync_read_bytes", 0),
+                        f.number("master_sync_total_bytes", -1)),
+                new History(
+                        processed,
+                        f.text("master_replid"),
+                        went ? older : "",
+                        went ? f.number("second_repl_offset", 1) - 1 : 0),
                 List.copyOf(followers),
-                keys,
-                expiring,
-                f.number("used_memory", 0)
-                        - f.number("mem_not_counted_for_evict", 0)
-                        // What the source sends is there twice for a moment.
-                        - (primary ? 0 : f.number("mem_clients_normal", 0)),
-                f.number("maxmemory", 0),
-                f.text("maxmemory_policy"),
-                f.number("connected_clients", 0) + f.number("connected_slaves", 0),
-                f.number("maxclients", Long.MAX_VALUE),
-                f.number("blocked_clients", 0),
-                f.number("rejected_connections", 0),
-                primary ? 0 : f.number("unexpected_error_replies", 0),
-                f.flag("rdb_bgsave_in_progress"),
-                f.text("rdb_last_bgsave_status").equals("err"),
-                f.flag("aof_enabled"),
-                f.flag("aof_rewrite_in_progress") || f.flag("aof_rewrite_scheduled"),
-                f.text("aof_last_write_status").equals("err"),
-                f.number("master_sync_read_bytes", 0),
-                f.number("master_sync_total_bytes", -1));
+                new Memory(
+                        keys,
+                        expiring,
+                        f.number("used_memory", 0)
+                                - f.number("mem_not_counted_for_evict", 0)
+                                // What the source sends is there twice for a moment.
+                                - (primary ? 0 : f.number("mem_clients_normal", 0)),
+                        f.number("maxmemory", 0),
+                        f.text("maxmemory_policy")),
+                new Clients(
+                        f.number("connected_clients", 0) + f.number("connected_slaves", 0),
+                        f.number("maxclients", Long.MAX_VALUE),
+                        f.number("blocked_clients", 0),
+                        f.number("rejected_connections", 0)),
+                new Files(
+                        f.flag("rdb_bgsave_in_progress"),
+                        f.text("rdb_last_bgsave_status").equals("err"),
+                        f.flag("aof_enabled"),
+                        f.flag("aof_rewrite_in_progress") || f.flag("aof_rewrite_scheduled"),
+                        f.text("aof_last_write_status").equals("err")));
     }
 
     private record Fields(Map<String, String> all) {
@@ -207,11 +262,13 @@ record ServerInfo(
      * new history, or was never followed, counts nothing: it mustn't look empty. The position is empty while the server takes a copy.
      */
     String position() {
-        if (syncing || (keys == 0 && offset <= 1)) {
+        if (link.syncing() || (memory.keys() == 0 && history.offset() <= 1)) {
             return "";
         }
-        String present = id + ":" + Math.max(1, offset);
-        return olderId.isEmpty() || olderOffset > offset ? present : present + "," + olderId + ":" + olderOffset;
+        String present = history.id() + ":" + Math.max(1, history.offset());
+        return history.olderId().isEmpty() || history.olderOffset() > history.offset()
+                ? present
+                : present + "," + history.olderId() + ":" + history.olderOffset();
     }
 
     /**
@@ -219,7 +276,9 @@ record ServerInfo(
      * replica would once promoted.
      */
     boolean outOfMemory() {
-        boolean maySpare = memoryPolicy.startsWith("volatile-") ? expiring > 0 : !memoryPolicy.equals("noeviction");
+        boolean maySpare = memory.policy().startsWith("volatile-")
+                ? memory.expiring() > 0
+                : !memory.policy().equals("noeviction");
         return overLimit() && !maySpare;
     }
 
@@ -228,17 +287,17 @@ record ServerInfo(
      * exceeds the limit a little, since its tables and buffers aren't the primary's.
      */
     boolean overfull() {
-        return !primary && overLimit();
+        return !role.primary() && overLimit();
     }
 
     /** True if memory use exceeds the limit. False while the server takes or reads a copy, since memory then holds two data sets. */
     private boolean overLimit() {
-        return memoryLimit > 0 && memory > memoryLimit && !syncing && !loading;
+        return memory.limit() > 0 && memory.used() > memory.limit() && !link.syncing() && !loading;
     }
 
     /** True if the server takes no client's writes, whatever its settings for replicas are. */
     boolean closed() {
-        return !primary && readOnly;
+        return !role.primary() && role.readOnly();
     }
 
     /** How many replicas count for {@code min-replicas-to-write} now. */

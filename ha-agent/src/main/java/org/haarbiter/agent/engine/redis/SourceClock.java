@@ -22,20 +22,21 @@ final class SourceClock {
         }
         long second = 1_000_000_000;
         Long before = heardNanos;
-        if (present != null && info.linkUp()) {
+        if (present != null && info.link().up()) {
             if (before == null) {
-                heardNanos = nowNanos - Math.max(0, info.lastIoSeconds()) * second;
-            } else if (info.offset() != offset || info.syncing()) {
+                heardNanos = nowNanos - Math.max(0, info.link().lastIoSeconds()) * second;
+            } else if (info.history().offset() != offset || info.syncing()) {
                 heardNanos = nowNanos;
-            } else if (info.lastIoSeconds() >= 0 && nowNanos - before > (info.lastIoSeconds() + 1) * second) {
+            } else if (info.link().lastIoSeconds() >= 0
+                    && nowNanos - before > (info.link().lastIoSeconds() + 1) * second) {
                 // It was heard though nothing came of it.
-                heardNanos = nowNanos - (info.lastIoSeconds() + 1) * second;
+                heardNanos = nowNanos - (info.link().lastIoSeconds() + 1) * second;
             }
         } else if (present != null && info.syncing()) {
-            heardNanos = nowNanos - Math.max(0, info.lastIoSeconds()) * second;
+            heardNanos = nowNanos - Math.max(0, info.link().lastIoSeconds()) * second;
         }
         source = present;
-        offset = info.offset();
+        offset = info.history().offset();
     }
 
     /** How long ago the source was heard, in ms; -1 where it never was. */

@@ -184,7 +184,7 @@ final class Upkeep implements AutoCloseable {
     /** The disk's current fault; null if there is none. Only a server that writes each change to its disk depends on the disk. */
     synchronized DiskCanary.@Nullable Trouble diskTrouble(ServerInfo info) {
         DiskCanary watching = canary;
-        if (watching == null || !info.logEnabled()) {
+        if (watching == null || !info.files().logEnabled()) {
             return null;
         }
         if (!canaryStarted) {

@@ -37,15 +37,8 @@ class ReplicationClockTest {
                         "",
                         position(received),
                         "beats " + beats,
-                        false,
-                        false,
-                        0,
-                        0,
-                        waiting,
-                        acknowledged,
-                        1,
-                        100,
-                        0),
+                        new Replication.SemiSyncState(false, false, 0, 0, waiting, acknowledged),
+                        new Replication.Connections(1, 100, 0)),
                 position(applied),
                 millis * 1_000_000);
     }

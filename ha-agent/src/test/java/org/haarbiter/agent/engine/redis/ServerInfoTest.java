@@ -27,20 +27,21 @@ class ServerInfoTest {
     @Test
     void aPrimaryWithAReplica() throws IOException {
         ServerInfo info = ServerInfo.parse(text("primary.info"));
-        assertThat(info.version()).isEqualTo("7.0.15");
-        assertThat(info.runId()).hasSize(40);
-        assertThat(info.processId()).isPositive();
+        assertThat(info.run().version()).isEqualTo("7.0.15");
+        assertThat(info.run().id()).hasSize(40);
+        assertThat(info.run().processId()).isPositive();
         assertThat(info.primary()).isTrue();
         assertThat(info.source()).isNull();
         assertThat(info.syncing()).isFalse();
         assertThat(info.loading()).isFalse();
-        assertThat(info.keys()).isEqualTo(2);
+        assertThat(info.memory().keys()).isEqualTo(2);
         assertThat(info.followers()).hasSize(1);
         assertThat(info.acknowledgers(10)).isEqualTo(1);
-        assertThat(info.clientsLimit()).isEqualTo(10_000);
+        assertThat(info.clients().limit()).isEqualTo(10_000);
         // One connection of a client, one of the replica.
-        assertThat(info.clients()).isEqualTo(2);
-        assertThat(info.position()).isEqualTo(info.id() + ":" + info.offset());
+        assertThat(info.clients().open()).isEqualTo(2);
+        assertThat(info.position())
+                .isEqualTo(info.history().id() + ":" + info.history().offset());
     }
 
     @Test
@@ -49,15 +50,15 @@ class ServerInfoTest {
         ServerInfo replica = ServerInfo.parse(text("replica.info"));
         assertThat(replica.primary()).isFalse();
         assertThat(replica.source()).isEqualTo(new Endpoint("127.0.0.1", 7801));
-        assertThat(replica.linkUp()).isTrue();
+        assertThat(replica.link().up()).isTrue();
         assertThat(replica.readOnly()).isTrue();
-        assertThat(replica.priority()).isEqualTo(100);
-        assertThat(replica.lastIoSeconds()).isNotNegative();
-        assertThat(replica.id()).isEqualTo(primary.id());
+        assertThat(replica.role().priority()).isEqualTo(100);
+        assertThat(replica.link().lastIoSeconds()).isNotNegative();
+        assertThat(replica.history().id()).isEqualTo(primary.history().id());
         ServerInfo promoted = ServerInfo.parse(text("promoted.info"));
         assertThat(promoted.primary()).isTrue();
-        assertThat(promoted.id()).isNotEqualTo(replica.id());
-        assertThat(promoted.olderId()).isEqualTo(replica.id());
+        assertThat(promoted.history().id()).isNotEqualTo(replica.history().id());
+        assertThat(promoted.history().olderId()).isEqualTo(replica.history().id());
         assertThat(position(promoted).covers(position(replica))).isTrue();
         assertThat(position(replica).covers(position(promoted))).isFalse();
     }
@@ -67,7 +68,7 @@ class ServerInfoTest {
         ServerInfo fenced = ServerInfo.parse(text("fenced.info"));
         assertThat(fenced.primary()).isFalse();
         assertThat(fenced.source()).isNull();
-        assertThat(fenced.linkUp()).isFalse();
+        assertThat(fenced.link().up()).isFalse();
         ServerInfo primary = ServerInfo.parse(text("primary.info"));
         assertThat(position(fenced).covers(position(primary))).isTrue();
     }

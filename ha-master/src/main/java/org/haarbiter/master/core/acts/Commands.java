@@ -95,7 +95,7 @@ public final class Commands {
     }
 
     static Outcome acknowledge(View view, Group group, Command command) {
-        int failovers = group.streak().failovers();
+        int failovers = group.history().streak().failovers();
         return failovers == 0
                 ? Outcome.refused("group '" + group.name() + "' has no failover that isn't acknowledged")
                 : Outcome.accepted(
@@ -110,7 +110,8 @@ public final class Commands {
             return Outcome.refused(unknown);
         }
         Group group = view.group();
-        Pause present = group == null ? view.around().fleetPause() : group.pause();
+        Pause present =
+                group == null ? view.around().fleetPause() : group.maintenance().pause();
         String what = group == null ? "the fleet" : "group '" + group.name() + "'";
         return present == null
                 ? Outcome.refused(what + " isn't paused")
@@ -173,7 +174,7 @@ public final class Commands {
     }
 
     static Outcome setClass(View view, Group group, Command.SetClass command) {
-        TrafficClass before = group.classes().get(command.name());
+        TrafficClass before = group.names().classes().get(command.name());
         TrafficClass after = command.trafficClass();
         String was = before == null || before.equals(TrafficClass.REMOVED) ? "" : before.words();
         if (after.equals(TrafficClass.REMOVED) && was.isEmpty()) {
@@ -189,11 +190,11 @@ public final class Commands {
                 return PlannedSwitch.noMember(group, pin);
             }
         }
-        if (before == null && group.classes().size() >= TrafficClass.MOST) {
-            return Outcome.refused(
-                    "group '" + group.name() + "' has " + group.classes().size()
-                            + " traffic classes, those included whose names are still to go from the DNS (at most "
-                            + TrafficClass.MOST + ")");
+        if (before == null && group.names().classes().size() >= TrafficClass.MOST) {
+            return Outcome.refused("group '" + group.name() + "' has "
+                    + group.names().classes().size()
+                    + " traffic classes, those included whose names are still to go from the DNS (at most "
+                    + TrafficClass.MOST + ")");
         }
         return Outcome.accepted(
                 new NameEntries.ClassSet(

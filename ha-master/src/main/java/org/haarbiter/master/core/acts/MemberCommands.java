@@ -51,7 +51,7 @@ final class MemberCommands {
         if (there != null) {
             return Outcome.refused(name + " can't be removed: " + there);
         }
-        for (Map.Entry<String, TrafficClass> each : group.classes().entrySet()) {
+        for (Map.Entry<String, TrafficClass> each : group.names().classes().entrySet()) {
             if (each.getValue().pins().contains(name)) {
                 return Outcome.refused(name + " can't be removed: traffic class '" + each.getKey()
                         + "' is pinned to it (first: hactl class remove " + group.name() + " " + each.getKey()
@@ -88,7 +88,7 @@ final class MemberCommands {
         if (member == null) {
             return PlannedSwitch.noMember(group, name);
         }
-        Orders.Fenced before = group.orders().fenced().get(name);
+        Orders.Fenced before = group.maintenance().orders().fenced().get(name);
         if (before != null) {
             return Outcome.refused(name + " is out of service already, " + before.words());
         }
@@ -176,15 +176,18 @@ final class MemberCommands {
     }
 
     static Outcome endDowntime(View view, Group group, Command.EndDowntime command) {
-        return group.downtimes().containsKey(command.member())
+        return group.maintenance().downtimes().containsKey(command.member())
                 ? Outcome.accepted(
                         new FleetEntries.DowntimeEnded(
                                 group.name(), command.member(), command.by(), command.reason(), view.wallMillis()),
                         command.member() + " is under maintenance no more")
                 : Outcome.refused(command.member() + " of group '" + group.name() + "' isn't under maintenance"
-                        + (group.downtimes().isEmpty()
+                        + (group.maintenance().downtimes().isEmpty()
                                 ? ""
-                                : " (" + String.join(", ", group.downtimes().keySet()) + " is)"));
+                                : " ("
+                                        + String.join(
+                                                ", ",
+                                                group.maintenance().downtimes().keySet()) + " is)"));
     }
 
     static Outcome rebuild(View view, Group group, Command.Rebuild command) {

@@ -44,7 +44,7 @@ final class SwitchCommands {
         if (to != null && to.equals(group.primary())) {
             return Outcome.refused(to + " is the primary of group '" + group.name() + "' already");
         }
-        Orders.Scheduled before = group.orders().switchover();
+        Orders.Scheduled before = group.maintenance().orders().switchover();
         Orders.Scheduled order = new Orders.Scheduled(to, command.atWallMillis(), command.by(), command.reason());
         return Outcome.accepted(
                 new SwitchEntries.SwitchoverScheduled(group.name(), order, view.wallMillis()),
@@ -53,7 +53,7 @@ final class SwitchCommands {
     }
 
     static Outcome unschedule(View view, Group group, Command command) {
-        Orders.Scheduled order = group.orders().switchover();
+        Orders.Scheduled order = group.maintenance().orders().switchover();
         return order == null
                 ? Outcome.refused("no switch of group '" + group.name() + "' is scheduled")
                 : Outcome.accepted(
@@ -156,7 +156,8 @@ final class SwitchCommands {
             return Outcome.refused(command.member() + " is the primary of group '" + group.name() + "' already");
         }
         // Whether the one that wrote last holds everything is proved once it is cut off.
-        boolean wroteLast = stuck && command.member().equals(group.lineage().opened());
+        boolean wroteLast =
+                stuck && command.member().equals(group.history().lineage().opened());
         if (member.standing() == Standing.AWAY && !command.acceptDataLoss() && !wroteLast) {
             return away(command.member());
         }
@@ -294,7 +295,8 @@ final class SwitchCommands {
             if (name.equals(group.primary())) {
                 continue;
             }
-            if (member.standing() == Standing.AWAY || group.downtimes().containsKey(name)) {
+            if (member.standing() == Standing.AWAY
+                    || group.maintenance().downtimes().containsKey(name)) {
                 return name + (member.standing() == Standing.AWAY ? " is away" : " is under maintenance");
             }
             if (heard == null || !view.in(ServerState.RUNNING, name) || !heard.replicates()) {

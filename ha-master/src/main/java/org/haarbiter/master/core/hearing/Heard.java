@@ -14,40 +14,47 @@ import org.jspecify.annotations.Nullable;
  * @param received the sighting's received position
  * @param applied the sighting's applied position
  * @param purged the part of the history that the server can't hand out to a replica any more
- * @param purgedNanos when the present purged position was first heard
+ * @param since when the things that the member says now were first heard
  * @param arrivedNanos when the report arrived
- * @param firstNanos when this master first heard of the member
- * @param stateNanos when the present state and instance were first heard
- * @param receivedNanos when the present received position was first heard
- * @param appliedNanos when the present applied position was first heard
- * @param shortNanos since when the server has fewer acknowledgers than its commits wait for; {@link Long#MAX_VALUE} while it has
- *     enough
- * @param attachedNanos since when the server has as many acknowledgers as now
- * @param requiredNanos when it was first heard that the server's commits wait for as many acknowledgements as now
- * @param followsNanos since when the server receives from its present source; {@link Long#MAX_VALUE} while it receives from none
- * @param closedNanos since when the server was heard to take no writes; {@link Long#MAX_VALUE} while it takes them
- * @param openedNanos since when the member reports being open under its present epoch; {@link Long#MAX_VALUE} while it isn't open
- * @param lookedNanos a time before the probe that the sighting reports, valid if the sighting's term is the present one;
- *     {@link Long#MIN_VALUE} while no such time is known
+ * @param lookedNanos a time before the probe that the sighting reports, valid if the sighting's term is the present one; {@link
+ *     Long#MIN_VALUE} while no such time is known
  */
 public record Heard(
         Sighting sighting,
         Position received,
         Position applied,
         Position purged,
-        long purgedNanos,
+        Since since,
         long arrivedNanos,
-        long firstNanos,
-        long stateNanos,
-        long receivedNanos,
-        long appliedNanos,
-        long shortNanos,
-        long attachedNanos,
-        long requiredNanos,
-        long followsNanos,
-        long closedNanos,
-        long openedNanos,
         long lookedNanos) {
+    /**
+     * When the things that the member says now were first heard.
+     *
+     * @param purgedNanos when the present purged position was first heard
+     * @param firstNanos when this master first heard of the member
+     * @param stateNanos when the present state and instance were first heard
+     * @param receivedNanos when the present received position was first heard
+     * @param appliedNanos when the present applied position was first heard
+     * @param shortNanos since when the server has fewer acknowledgers than its commits wait for; {@link Long#MAX_VALUE} while it has
+     *     enough
+     * @param attachedNanos since when the server has as many acknowledgers as now
+     * @param requiredNanos when it was first heard that the server's commits wait for as many acknowledgements as now
+     * @param followsNanos since when the server receives from its present source; {@link Long#MAX_VALUE} while it receives from none
+     * @param closedNanos since when the server was heard to take no writes; {@link Long#MAX_VALUE} while it takes them
+     * @param openedNanos since when the member reports being open under its present epoch; {@link Long#MAX_VALUE} while it isn't open
+     */
+    public record Since(
+            long purgedNanos,
+            long firstNanos,
+            long stateNanos,
+            long receivedNanos,
+            long appliedNanos,
+            long shortNanos,
+            long attachedNanos,
+            long requiredNanos,
+            long followsNanos,
+            long closedNanos,
+            long openedNanos) {}
 
     /**
      * The transactions that this server, which follows nobody, has and an open primary lacks. Empty if the server's history is a part of
@@ -69,18 +76,19 @@ public record Heard(
                     kind.parse(sighting.received()),
                     kind.parse(sighting.applied()),
                     kind.parse(sighting.fitness().purged()),
+                    new Since(
+                            arrivedNanos,
+                            arrivedNanos,
+                            arrivedNanos,
+                            arrivedNanos,
+                            arrivedNanos,
+                            tooFew(sighting) ? arrivedNanos : Long.MAX_VALUE,
+                            arrivedNanos,
+                            arrivedNanos,
+                            sighting.receiving() ? arrivedNanos : Long.MAX_VALUE,
+                            sighting.writable() ? Long.MAX_VALUE : arrivedNanos,
+                            sighting.openEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE),
                     arrivedNanos,
-                    arrivedNanos,
-                    arrivedNanos,
-                    arrivedNanos,
-                    arrivedNanos,
-                    arrivedNanos,
-                    tooFew(sighting) ? arrivedNanos : Long.MAX_VALUE,
-                    arrivedNanos,
-                    arrivedNanos,
-                    sighting.receiving() ? arrivedNanos : Long.MAX_VALUE,
-                    sighting.writable() ? Long.MAX_VALUE : arrivedNanos,
-                    sighting.openEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE,
                     lookedNanos);
         }
         Sighting last = before.sighting();
@@ -98,26 +106,31 @@ public record Heard(
                 sameReceived ? before.received() : kind.parse(sighting.received()),
                 sameApplied ? before.applied() : kind.parse(sighting.applied()),
                 samePurged ? before.purged() : kind.parse(sighting.fitness().purged()),
-                samePurged ? before.purgedNanos() : arrivedNanos,
+                new Since(
+                        samePurged ? before.since().purgedNanos() : arrivedNanos,
+                        before.since().firstNanos(),
+                        sameState ? before.since().stateNanos() : arrivedNanos,
+                        sameReceived ? before.since().receivedNanos() : arrivedNanos,
+                        sameApplied && sameInstance ? before.since().appliedNanos() : arrivedNanos,
+                        tooFew(sighting)
+                                ? sameInstance ? Math.min(before.since().shortNanos(), arrivedNanos) : arrivedNanos
+                                : Long.MAX_VALUE,
+                        sameInstance && last.acknowledgers() == sighting.acknowledgers()
+                                ? before.since().attachedNanos()
+                                : arrivedNanos,
+                        sameRequired ? before.since().requiredNanos() : arrivedNanos,
+                        sighting.receiving()
+                                ? sameSource ? Math.min(before.since().followsNanos(), arrivedNanos) : arrivedNanos
+                                : Long.MAX_VALUE,
+                        sighting.writable()
+                                ? Long.MAX_VALUE
+                                : Math.min(before.since().closedNanos(), arrivedNanos),
+                        sighting.openEpoch() == 0
+                                ? Long.MAX_VALUE
+                                : sighting.openEpoch() == last.openEpoch()
+                                        ? before.since().openedNanos()
+                                        : arrivedNanos),
                 arrivedNanos,
-                before.firstNanos(),
-                sameState ? before.stateNanos() : arrivedNanos,
-                sameReceived ? before.receivedNanos() : arrivedNanos,
-                sameApplied && sameInstance ? before.appliedNanos() : arrivedNanos,
-                tooFew(sighting)
-                        ? sameInstance ? Math.min(before.shortNanos(), arrivedNanos) : arrivedNanos
-                        : Long.MAX_VALUE,
-                sameInstance && last.acknowledgers() == sighting.acknowledgers()
-                        ? before.attachedNanos()
-                        : arrivedNanos,
-                sameRequired ? before.requiredNanos() : arrivedNanos,
-                sighting.receiving()
-                        ? sameSource ? Math.min(before.followsNanos(), arrivedNanos) : arrivedNanos
-                        : Long.MAX_VALUE,
-                sighting.writable() ? Long.MAX_VALUE : Math.min(before.closedNanos(), arrivedNanos),
-                sighting.openEpoch() == 0
-                        ? Long.MAX_VALUE
-                        : sighting.openEpoch() == last.openEpoch() ? before.openedNanos() : arrivedNanos,
                 lookedNanos);
     }
 
@@ -137,7 +150,7 @@ public record Heard(
 
     /** The time since which the member reports being open under this epoch; {@link Long#MAX_VALUE} while it doesn't. */
     public long openedNanos(long epoch) {
-        return sighting.openEpoch() == epoch ? openedNanos : Long.MAX_VALUE;
+        return sighting.openEpoch() == epoch ? since.openedNanos() : Long.MAX_VALUE;
     }
 
     /** True if the member is the open primary, and somebody else has made its commits wait for fewer acknowledgements than the log says. */

@@ -10,11 +10,8 @@ import org.jspecify.annotations.Nullable;
  * @param leaseMillis how long a primary may write after the heartbeat that was answered
  * @param driftPerMille allowance for clocks that run at different speeds, in thousandths of the lease
  * @param gatherMillis how long to wait for the remaining reachable replicas once the switch has begun
- * @param drainMillis how long a planned switch may keep the primary drained before it is given up. Also how long an unplanned switch
- *     of a Redis group waits for a replica that runs and isn't sealed
- * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
+ * @param waits how long a step may take, or must have lasted, before the leader goes on
  * @param policies the policies that groups get on adoption
- * @param noAcknowledgerMillis how long commits may wait for acknowledgements that nobody gives before fewer are asked for
  * @param whenArbiterLost the behaviour of primaries without masters
  * @param storms the limits that apply when many groups lose their primaries at once
  * @param blocking the wait between two automatic failovers of a group
@@ -26,45 +23,22 @@ public record Limits(
         int leaseMillis,
         int driftPerMille,
         int gatherMillis,
-        int drainMillis,
-        int adoptMillis,
+        Waits waits,
         Policies policies,
-        int noAcknowledgerMillis,
         WhenArbiterLost whenArbiterLost,
         Storms storms,
         Blocking blocking,
         int readMaxLagMillis,
         Hooks hooks) {
-
-    /** Creates limits without hooks. */
-    public Limits(
-            int silenceMillis,
-            int leaseMillis,
-            int driftPerMille,
-            int gatherMillis,
-            int drainMillis,
-            int adoptMillis,
-            Policies policies,
-            int noAcknowledgerMillis,
-            WhenArbiterLost whenArbiterLost,
-            Storms storms,
-            Blocking blocking,
-            int readMaxLagMillis) {
-        this(
-                silenceMillis,
-                leaseMillis,
-                driftPerMille,
-                gatherMillis,
-                drainMillis,
-                adoptMillis,
-                policies,
-                noAcknowledgerMillis,
-                whenArbiterLost,
-                storms,
-                blocking,
-                readMaxLagMillis,
-                Hooks.NONE);
-    }
+    /**
+     * How long a step may take, or must have lasted, before the leader goes on.
+     *
+     * @param drainMillis how long a planned switch may keep the primary drained before it is given up. Also how long an unplanned
+     *     switch of a Redis group waits for a replica that runs and isn't sealed
+     * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
+     * @param noAcknowledgerMillis how long commits may wait for acknowledgements that nobody gives before fewer are asked for
+     */
+    public record Waits(int drainMillis, int adoptMillis, int noAcknowledgerMillis) {}
 
     /** The lowest possible limit on a candidate's lag, in ms. */
     public static long leastLagMillis(int leaseMillis, int driftPerMille, int silenceMillis, int gatherMillis) {

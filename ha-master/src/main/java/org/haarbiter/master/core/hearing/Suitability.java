@@ -65,7 +65,7 @@ public final class Suitability {
             return "it is out of service (hactl unfence " + view.adopted().name() + " " + name
                     + " --reason ... ends it)";
         }
-        if (view.adopted().downtimes().containsKey(name)) {
+        if (view.adopted().maintenance().downtimes().containsKey(name)) {
             return "it is under maintenance";
         }
         return null;
@@ -80,7 +80,8 @@ public final class Suitability {
                 continue;
             }
             Unreached found = last.sighting().fitness().unreached().get(name);
-            boolean tried = view.in(ServerState.RUNNING, other) && view.nowNanos() - last.stateNanos() >= TRIED_NANOS;
+            boolean tried = view.in(ServerState.RUNNING, other)
+                    && view.nowNanos() - last.since().stateNanos() >= TRIED_NANOS;
             if (found == null && tried) {
                 return null;
             }

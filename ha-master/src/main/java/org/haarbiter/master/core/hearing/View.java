@@ -69,8 +69,8 @@ public record View(
     /** The pause that stops all automatic action on the group; null if there is none. */
     public @Nullable Pause pause() {
         Group present = adopted();
-        if (present.pause() != null) {
-            return present.pause();
+        if (present.maintenance().pause() != null) {
+            return present.maintenance().pause();
         }
         Site site = around.sites().get(present.primaryMember().site());
         return site != null && site.pause() != null ? site.pause() : around.fleetPause();
@@ -79,7 +79,7 @@ public record View(
     /** The scope of {@link #pause}, as an argument for hactl. */
     public String pauseScope() {
         Group present = adopted();
-        if (present.pause() != null) {
+        if (present.maintenance().pause() != null) {
             return present.name();
         }
         String site = present.primaryMember().site();
@@ -284,7 +284,7 @@ public record View(
         boolean closed = last != null
                 && !last.sighting().writable()
                 && (primaryEnded() || last.sighting().fencedEpoch() == adopted().epoch());
-        return last != null && closed ? last.closedNanos() : leaseEndNanos(primary);
+        return last != null && closed ? last.since().closedNanos() : leaseEndNanos(primary);
     }
 
     /**
@@ -303,9 +303,10 @@ public record View(
      */
     private boolean underOrders() {
         Heard last = heardOf(adopted().primary());
-        return adopted().past().permitted()
+        return adopted().history().past().permitted()
                 || (last != null
-                        && last.sighting().acceptedEpoch() >= adopted().past().firstEpoch());
+                        && last.sighting().acceptedEpoch()
+                                >= adopted().history().past().firstEpoch());
     }
 
     /**
@@ -337,7 +338,11 @@ public record View(
     /** How long the last part of a switch has stalled: the time in which the candidate has neither opened nor applied anything, in ns. */
     public long stalledNanos() {
         Heard candidate = heardOf(adopted().primary());
-        return candidate == null ? 0 : nowNanos - Math.max(remembered.phaseSinceNanos(), candidate.appliedNanos());
+        return candidate == null
+                ? 0
+                : nowNanos
+                        - Math.max(
+                                remembered.phaseSinceNanos(), candidate.since().appliedNanos());
     }
 
     /** Until when the primary may have been taking writes, or may still, without having been heard of. */
@@ -345,11 +350,13 @@ public record View(
         String primary = adopted().primary();
         Heard last = heard.get(primary);
         if (last != null && primaryEnded()) {
-            return last.stateNanos();
+            return last.since().stateNanos();
         }
         if (last != null && fresh(primary)) {
             // One that was restarted has come up closed: what it is heard of since tells of no newer write.
-            return primaryRestarted() && !last.sighting().writable() ? last.closedNanos() : last.arrivedNanos();
+            return primaryRestarted() && !last.sighting().writable()
+                    ? last.since().closedNanos()
+                    : last.arrivedNanos();
         }
         // Its peers may have let it go on after that.
         return adopted().peers().isEmpty() ? leaseEndNanos(primary) : Math.max(nowNanos, leaseEndNanos(primary));
@@ -357,7 +364,7 @@ public record View(
 
     /** How long the group still waits before it fails over by itself again, in ms; 0 where it needn't. */
     public long blockedMillis() {
-        Streak streak = adopted().streak();
+        Streak streak = adopted().history().streak();
         long block = limits.blocking().millis(streak.failovers());
         // By two clocks: one that was set back would prolong it, and a master that was started since knows no other.
         long left = Math.min(streak.lastMillis() + block - wallMillis, block - phaseNanos() / 1_000_000);
@@ -366,7 +373,7 @@ public record View(
 
     /** The number that an automatic failover would have in its row of failovers. */
     public int nextInARow() {
-        Streak streak = adopted().streak();
+        Streak streak = adopted().history().streak();
         boolean newRow = wallMillis - streak.lastMillis() > limits.blocking().forgetMillis();
         return newRow ? 1 : streak.failovers() + 1;
     }
@@ -439,7 +446,7 @@ public record View(
 
     /** Whether a member's server came into its state so lately that a switch may be about to begin. */
     public boolean justChanged(Heard member) {
-        return nowNanos - member.stateNanos() < ATTACHING_NANOS;
+        return nowNanos - member.since().stateNanos() < ATTACHING_NANOS;
     }
 
     /** The evidence for the switch log, one line for each member. */

@@ -29,9 +29,9 @@ final class Acknowledging {
             return new Pass("commits aren't known to wait");
         }
         Sighting s = primary.sighting();
-        long patience = Limits.nanos(view.limits().noAcknowledgerMillis());
+        long patience = Limits.nanos(view.limits().waits().noAcknowledgerMillis());
         boolean tooFew = s.acknowledgers() < required;
-        long missing = tooFew ? view.nowNanos() - primary.shortNanos() : 0;
+        long missing = tooFew ? view.nowNanos() - primary.since().shortNanos() : 0;
         long waited = Limits.nanos(Math.max(0, s.waitingMillis()));
         if (!tooFew && waited == 0) {
             return new Pass(s.acknowledgers() + " replicas acknowledge, " + required + " must");
@@ -40,9 +40,9 @@ final class Acknowledging {
                 ? s.acknowledgers() + " replicas acknowledge, " + required + " must, for " + missing / 1_000_000 + " ms"
                 : "a commit has waited " + s.waitingMillis() + " ms for an acknowledgement";
         // Counted from when it was heard that they wait for so many: what went before was another number's fault.
-        if (view.nowNanos() - primary.requiredNanos() < patience || Math.max(missing, waited) < patience) {
+        if (view.nowNanos() - primary.since().requiredNanos() < patience || Math.max(missing, waited) < patience) {
             return new Pass(evidence + "; something is done about it after "
-                    + view.limits().noAcknowledgerMillis() + " ms");
+                    + view.limits().waits().noAcknowledgerMillis() + " ms");
         }
         // One that is attached and doesn't answer is worth as little as one that is gone.
         int left = Math.max(0, Math.min(s.acknowledgers(), required - 1));
@@ -123,7 +123,7 @@ final class Acknowledging {
             return new Pass("what is known of " + group.primary() + " is too old");
         }
         // What was committed before may have waited for fewer: as many followers must hold that, too.
-        long holders = !view.lookedAfter(primary.requiredNanos(), primary)
+        long holders = !view.lookedAfter(primary.since().requiredNanos(), primary)
                 ? 0
                 : view.reachableFollowers().stream()
                         .map(m -> view.heard().get(m.name()))

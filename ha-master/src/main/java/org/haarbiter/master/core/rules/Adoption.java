@@ -58,7 +58,9 @@ public final class Adoption {
         List<Heard> heads = new ArrayList<>();
         for (Heard heard : members) {
             Sighting s = heard.sighting();
-            settledSince = Math.max(settledSince, Math.max(heard.firstNanos(), heard.stateNanos()));
+            settledSince = Math.max(
+                    settledSince,
+                    Math.max(heard.since().firstNanos(), heard.since().stateNanos()));
             if (!view.in(ServerState.RUNNING, s.member())) {
                 return new Hold("not adopted: " + s.member() + " is " + view.describe(s.member(), heard));
             }
@@ -112,7 +114,7 @@ public final class Adoption {
                         + Advice.adopts(view, " --accept-data-loss", "adopts it without that"));
             }
         }
-        if (view.nowNanos() - settledSince < Limits.nanos(view.limits().adoptMillis())) {
+        if (view.nowNanos() - settledSince < Limits.nanos(view.limits().waits().adoptMillis())) {
             return new Hold("not adopted yet: the topology is new");
         }
         return adopt(
@@ -182,23 +184,13 @@ public final class Adoption {
                 primary.positionKind(),
                 view.policyOnAdoption(primary.positionKind()),
                 1,
-                primary.member(),
-                primary.instance(),
-                0,
-                "",
+                new Group.Reign(primary.member(), primary.instance(), 0, "", new TreeSet<>()),
                 new Phase.Steady(),
                 members,
-                new TreeSet<>(),
-                null,
-                new TreeMap<>(),
-                Streak.NONE,
-                new TreeMap<>(),
-                Serving.ofAll(members.navigableKeySet()),
-                0,
-                Orders.NONE,
-                Lineage.UNKNOWN,
-                Switches.NONE,
-                Past.NONE);
+                new Group.Maintenance(null, new TreeMap<>(), Orders.NONE),
+                new Group.History(Streak.NONE, Lineage.UNKNOWN, Past.NONE),
+                new Group.Names(new TreeMap<>(), Serving.ofAll(members.navigableKeySet()), 0),
+                Switches.NONE);
         // A primary that is open already promises only what it does already; a fenced one opens on our terms.
         int acknowledgers = primary.writable()
                 ? Math.min(primary.acknowledgersRequired(), group.acknowledgersWanted())
@@ -209,10 +201,7 @@ public final class Adoption {
                         primary.engine(),
                         primary.positionKind(),
                         view.policyOnAdoption(primary.positionKind()),
-                        primary.member(),
-                        primary.instance(),
-                        acknowledgers,
-                        primary.received(),
+                        new GroupAdopted.Start(primary.member(), primary.instance(), acknowledgers, primary.received()),
                         acceptDataLoss,
                         members,
                         by,

@@ -24,7 +24,7 @@ final class Advice {
         Group group = view.adopted();
         String steadyPrimary = group.phase() instanceof Phase.Steady ? group.primary() : null;
         List<String> ways = new ArrayList<>();
-        String wroteLast = group.lineage().opened();
+        String wroteLast = group.history().lineage().opened();
         if (group.members().containsKey(wroteLast)
                 && !group.outOfService(wroteLast)
                 && !view.in(ServerState.RUNNING, wroteLast)) {

@@ -66,7 +66,7 @@ public final class Choice {
         String target = began.target();
         boolean givenUp = target != null
                 && !(began.acceptDataLoss() && view.in(ServerState.RUNNING, target))
-                && view.phaseNanos() >= Limits.nanos(view.limits().drainMillis());
+                && view.phaseNanos() >= Limits.nanos(view.limits().waits().drainMillis());
         Phase.Sealing sealing = givenUp ? new Phase.Sealing(began.trigger(), null, false) : began;
         if (view.remembered().hookVeto() == null
                 && view.phaseNanos() < Limits.nanos(view.limits().hooks().unplannedMillis())) {
@@ -85,7 +85,7 @@ public final class Choice {
         }
         // A write that Redis has confirmed to a waiting client may be on a single replica, and that one busy just now.
         int patience = group.positionKind().copiedByFollowing()
-                ? Math.max(view.limits().gatherMillis(), view.limits().drainMillis())
+                ? Math.max(view.limits().gatherMillis(), view.limits().waits().drainMillis())
                 : view.limits().gatherMillis();
         if (!missing.isEmpty() && view.phaseNanos() < Limits.nanos(patience)) {
             return new Hold("waiting for " + String.join(", ", missing) + " to be sealed");
@@ -272,7 +272,7 @@ public final class Choice {
                     || !heard.received().covers(group.positionKind().parse(group.floor()))) {
                 continue;
             }
-            boolean wroteLast = member.name().equals(group.lineage().opened());
+            boolean wroteLast = member.name().equals(group.history().lineage().opened());
             // The candidate may have opened unheard: what it wrote then is in its own history, or some follower has
             // it.
             boolean knowsAll = given != null

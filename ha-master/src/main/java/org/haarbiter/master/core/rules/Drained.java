@@ -85,10 +85,11 @@ final class Drained {
         if (!(group.phase() instanceof Phase.Draining)) {
             return new Pass("no planned switch is under way");
         }
-        if (view.phaseNanos() < Limits.nanos(view.limits().drainMillis())) {
+        if (view.phaseNanos() < Limits.nanos(view.limits().waits().drainMillis())) {
             return new Hold("the planned switch has time left");
         }
-        String cause = "not drained and caught up within " + view.limits().drainMillis() + " ms";
+        String cause =
+                "not drained and caught up within " + view.limits().waits().drainMillis() + " ms";
         return new Act(new SwitchAbandoned(group.name(), group.epoch(), cause, view.wallMillis()), cause);
     }
 }

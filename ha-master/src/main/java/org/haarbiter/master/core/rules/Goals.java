@@ -91,7 +91,7 @@ public final class Goals {
                     && group.members().values().stream()
                             .anyMatch(m -> !m.name().equals(group.primary())
                                     && m.address().equals(heard.sighting().source()));
-            if (group.past().removed().contains(heard.sighting().member())
+            if (group.history().past().removed().contains(heard.sighting().member())
                     && !heard.sighting().writable()) {
                 return fenced(term, group, "it was removed, and joins once its history is known to be the primary's");
             }
@@ -118,7 +118,7 @@ public final class Goals {
                     PeerList.NONE,
                     "it is rebuilt from " + donor.name());
         }
-        Orders.Fenced order = group.orders().fenced().get(member.name());
+        Orders.Fenced order = group.maintenance().orders().fenced().get(member.name());
         if (order != null && !(group.phase() instanceof Phase.Sealing && member.standing() == Standing.FOLLOWING)) {
             return fenced(term, group, order.words());
         }

@@ -37,7 +37,7 @@ final class Membership {
             // Compared with a look at the primary after the death, when the dead one's connection was gone and
             // its last acknowledgements had come: what it acknowledged is part of that.
             boolean held = primary != null
-                    && view.lookedAfter(gone.stateNanos(), primary)
+                    && view.lookedAfter(gone.since().stateNanos(), primary)
                     && (group.durability() != Durability.LOSSLESS
                             || primary.sighting().acknowledgers() <= others.size())
                     && view.in(ServerState.RUNNING, group.primary())
@@ -47,7 +47,7 @@ final class Membership {
                         Heard heard = view.heardOf(m.name());
                         return heard != null
                                 && view.in(ServerState.RUNNING, m.name())
-                                && view.lookedAfter(gone.stateNanos(), heard)
+                                && view.lookedAfter(gone.since().stateNanos(), heard)
                                 && heard.sighting().receiving()
                                 && heard.received().covers(primary.received());
                     });
@@ -104,7 +104,7 @@ final class Membership {
                     || !view.in(ServerState.RUNNING, name)
                     || last.sighting().receiving()
                     || !last.lacksPurgedOf(primary)
-                    || !view.lookedAfter(primary.purgedNanos(), last)
+                    || !view.lookedAfter(primary.since().purgedNanos(), last)
                     || !primary.received().covers(last.received())) {
                 continue;
             }
@@ -178,7 +178,8 @@ final class Membership {
             return new Pass(group.primary() + " isn't known to be open");
         }
         // Opening may have taken from it what it had received and couldn't apply.
-        if (!primary.applied().covers(primary.received()) && !view.lookedAfter(primary.openedNanos(), primary)) {
+        if (!primary.applied().covers(primary.received())
+                && !view.lookedAfter(primary.since().openedNanos(), primary)) {
             return new Pass("it isn't known yet what " + group.primary() + " holds since it opened");
         }
         Act changed = changedSettings(view);
@@ -217,7 +218,7 @@ final class Membership {
             }
             // Nothing was asked of it: what it follows is the primary, or nobody.
             boolean stranger = known == null
-                    && !group.past().removed().contains(s.member())
+                    && !group.history().past().removed().contains(s.member())
                     && (s.source() == null || group.primaryMember().address().equals(s.source()));
             // Of everybody else the position is final only once it is sealed in this epoch: what an old source
             // still has may come yet, and so may commits of an old primary that wait for acknowledgements.
@@ -252,7 +253,7 @@ final class Membership {
     private static boolean knowsOfItsRebuild(View view, Member member, Heard heard, Heard primary) {
         long toldNanos = Math.max(
                 Math.max(view.remembered().ordersSinceNanos(), view.remembered().phaseSinceNanos()),
-                Math.max(view.leadership().leaderSinceNanos(), primary.openedNanos()));
+                Math.max(view.leadership().leaderSinceNanos(), primary.since().openedNanos()));
         return Goals.donorNow(view.adopted(), member, view.heard()) != null && view.lookedAfter(toldNanos, heard);
     }
 
@@ -304,9 +305,9 @@ final class Membership {
     private static boolean itsOwn(Group group, Heard heard, Heard primary) {
         String name = heard.sighting().member();
         Position more = heard.received().minus(primary.received());
-        return group.lineage().known()
+        return group.history().lineage().known()
                 && group.members().containsKey(name)
-                && !group.lineage().parted().contains(name)
+                && !group.history().lineage().parted().contains(name)
                 && heard.applied().contradicting(primary.applied()).isEmpty()
                 && group.promised(more).isEmpty();
     }

@@ -104,7 +104,7 @@ final class Outage {
                 return member;
             }
         }
-        for (String removed : group.past().removed()) {
+        for (String removed : group.history().past().removed()) {
             Heard heard = view.heardOf(removed);
             boolean mayComeBack = heard == null && view.phaseNanos() < TOGETHER_NANOS;
             if (mayComeBack || (heard != null && !heard.sighting().fitness().empty())) {

@@ -19,16 +19,16 @@ final class Paused {
     /** {@link Rule#PAUSE_OVER}. */
     static Verdict over(View view) {
         Group group = view.adopted();
-        String over = Pause.overBecause(group.pause(), view.wallMillis());
+        String over = Pause.overBecause(group.maintenance().pause(), view.wallMillis());
         return over == null
-                ? new Pass(group.pause() == null ? "not paused" : "the pause isn't over")
+                ? new Pass(group.maintenance().pause() == null ? "not paused" : "the pause isn't over")
                 : new Act(new Resumed(group.name(), "arbiter", over, view.wallMillis()), over);
     }
 
     /** {@link Rule#DOWNTIME_OVER}. */
     static Verdict downtimeOver(View view) {
         Group group = view.adopted();
-        for (Map.Entry<String, Pause> each : group.downtimes().entrySet()) {
+        for (Map.Entry<String, Pause> each : group.maintenance().downtimes().entrySet()) {
             if (each.getValue().over(view.wallMillis())) {
                 String over = "its time is over (" + each.getValue().by() + ": "
                         + each.getValue().reason() + ")";
@@ -38,10 +38,11 @@ final class Paused {
             }
         }
         return new Pass(
-                group.downtimes().isEmpty()
+                group.maintenance().downtimes().isEmpty()
                         ? "no member is under maintenance"
                         : "under maintenance: "
-                                + String.join(", ", group.downtimes().keySet()));
+                                + String.join(
+                                        ", ", group.maintenance().downtimes().keySet()));
     }
 
     /** {@link Rule#REOPEN_PAUSED}. */

@@ -156,7 +156,7 @@ public final class PlannedSwitch {
     /** {@link Rule#SWITCH_SCHEDULED}. */
     static Verdict scheduled(View view) {
         Group group = view.adopted();
-        Orders.Scheduled order = group.orders().switchover();
+        Orders.Scheduled order = group.maintenance().orders().switchover();
         if (order == null) {
             return new Pass("no switch is scheduled");
         }

@@ -46,14 +46,15 @@ final class Preparation {
         if (veto != null && !veto.isEmpty()) {
             return abandon(view, veto);
         }
-        boolean timeIsUp = view.phaseNanos() >= Limits.nanos(view.limits().drainMillis());
+        boolean timeIsUp =
+                view.phaseNanos() >= Limits.nanos(view.limits().waits().drainMillis());
         Sighting s = heard.sighting();
         boolean close = heard.replicates() && s.lagMillis() <= CLOSE_MILLIS;
         if (!close) {
             String behind = candidate + " isn't close behind " + group.primary() + ": "
                     + (heard.replicates() ? s.lagMillis() + " ms" : "its replication stands still");
             return timeIsUp
-                    ? abandon(view, behind + " after " + view.limits().drainMillis() + " ms")
+                    ? abandon(view, behind + " after " + view.limits().waits().drainMillis() + " ms")
                     : new Hold(behind);
         }
         String vanguard = preparing.vanguard();
@@ -104,7 +105,9 @@ final class Preparation {
      */
     private static boolean caughtUp(View view, String vanguard) {
         Heard heard = view.heardOf(vanguard);
-        return heard != null && view.said().history().heldAllNanos(heard.received()) >= heard.followsNanos();
+        return heard != null
+                && view.said().history().heldAllNanos(heard.received())
+                        >= heard.since().followsNanos();
     }
 
     private static Act abandon(View view, String cause) {

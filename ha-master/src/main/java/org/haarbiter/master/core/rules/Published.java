@@ -17,11 +17,11 @@ final class Published {
     /** {@link Rule#NAMES_PUBLISHED}. */
     static Verdict switched(View view) {
         Group group = view.adopted();
-        if (view.remembered().namesEpoch() != group.epoch() || group.publishedEpoch() >= group.epoch()) {
+        if (view.remembered().namesEpoch() != group.epoch() || group.names().publishedEpoch() >= group.epoch()) {
             return new Pass(
-                    group.publishedEpoch() >= group.epoch()
+                    group.names().publishedEpoch() >= group.epoch()
                             ? "every DNS server shows epoch " + group.epoch()
-                            : "DNS still shows epoch " + group.publishedEpoch());
+                            : "DNS still shows epoch " + group.names().publishedEpoch());
         }
         TreeMap<String, String> times = new TreeMap<>();
         times.put("names_micros", Long.toString(view.remembered().namesMicros()));
@@ -34,7 +34,7 @@ final class Published {
     static Verdict classGone(View view) {
         Group group = view.adopted();
         String left = null;
-        for (Map.Entry<String, TrafficClass> each : group.classes().entrySet()) {
+        for (Map.Entry<String, TrafficClass> each : group.names().classes().entrySet()) {
             if (each.getValue().follows() != TrafficClass.Follows.NOBODY) {
                 continue;
             }

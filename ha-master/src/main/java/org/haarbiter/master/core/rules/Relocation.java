@@ -104,7 +104,7 @@ public final class Relocation {
         if (move.to().isEmpty()) {
             return new Pass(because + "; but " + move.problem());
         }
-        long again = Limits.nanos((long) AGAIN_DRAINS * view.limits().drainMillis());
+        long again = Limits.nanos((long) AGAIN_DRAINS * view.limits().waits().drainMillis());
         if (view.moves().givenUpNanos() != Long.MIN_VALUE
                 && view.nowNanos() - view.moves().givenUpNanos() < again) {
             return new Pass(because + "; a planned switch was given up a moment ago, the next one is tried "

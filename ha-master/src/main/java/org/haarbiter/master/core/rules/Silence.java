@@ -57,7 +57,7 @@ final class Silence {
             }
             // A cut-off agent fences its server when the lease ends, and then no new write arrives. Where writes
             // still arrive after that, the agent is dead and the server is well.
-            long quietFor = view.nowNanos() - Math.max(heard.receivedNanos(), view.leaseEndNanos(primary));
+            long quietFor = view.nowNanos() - Math.max(heard.since().receivedNanos(), view.leaseEndNanos(primary));
             if (quietFor < view.silenceNanos(primary)) {
                 return new Hold(cause + "; but replica " + follower.name()
                         + " still receives from its server: an agent's death isn't its server's");

@@ -40,7 +40,7 @@ final class Start {
         long blocked = view.blockedMillis();
         if (blocked > 0) {
             return new Hold(cause + "; but the group has failed over before ("
-                    + group.streak().failovers()
+                    + group.history().streak().failovers()
                     + " in a row), and waits another " + blocked + " ms (hactl ack " + group.name()
                     + " --reason ... ends the wait)");
         }

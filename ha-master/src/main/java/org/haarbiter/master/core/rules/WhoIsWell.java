@@ -30,13 +30,13 @@ public final class WhoIsWell {
         Group group = view.adopted();
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Draining) {
             // Nobody follows anybody now: that tells nothing of where readers should go.
-            return group.serving();
+            return group.names().serving();
         }
         TreeSet<String> well = new TreeSet<>();
         TreeMap<String, SortedSet<String>> hosts = new TreeMap<>();
         for (String member : group.members().keySet()) {
-            boolean was = group.serving().well().contains(member);
-            boolean workedOn = group.downtimes().containsKey(member);
+            boolean was = group.names().serving().well().contains(member);
+            boolean workedOn = group.maintenance().downtimes().containsKey(member);
             if (!workedOn && (was || mayReturn) && well(view, member, was)) {
                 well.add(member);
             }
@@ -74,7 +74,7 @@ public final class WhoIsWell {
         // it can't.
         if (!was
                 && !moving
-                && (heldAll < last.followsNanos()
+                && (heldAll < last.since().followsNanos()
                         || !within(view, heldAll, view.limits().readMaxLagMillis()))) {
             return false;
         }
@@ -110,7 +110,7 @@ public final class WhoIsWell {
         Heard last = view.heardOf(member);
         ClusterNode node = last == null ? null : last.sighting().node();
         if (node == null || node.nodes().isEmpty() || !mayMove) {
-            return view.adopted().serving().hosts().getOrDefault(member, Collections.emptySortedSet());
+            return view.adopted().names().serving().hosts().getOrDefault(member, Collections.emptySortedSet());
         }
         TreeSet<String> addresses = new TreeSet<>();
         for (Endpoint address : node.nodes().values()) {

@@ -74,7 +74,7 @@ public record ClusterState(
     /** The group that has this traffic class, even a removed class whose name is still to go; null if no group has it. */
     public @Nullable Group groupOfClass(String name) {
         return groups.values().stream()
-                .filter(group -> group.classes().containsKey(name))
+                .filter(group -> group.names().classes().containsKey(name))
                 .findFirst()
                 .orElse(null);
     }
@@ -189,7 +189,8 @@ public record ClusterState(
         TreeMap<String, FormerGroup> former = new TreeMap<>(formerGroups);
         former.put(
                 group.name(),
-                new FormerGroup(group.epoch() + 1, new TreeSet<>(group.classes().keySet()), false));
+                new FormerGroup(
+                        group.epoch() + 1, new TreeSet<>(group.names().classes().keySet()), false));
         return withFormerGroups(left, former, Evacuation.without(sites, group.name()), event.index(), appended(event));
     }
 

@@ -69,7 +69,7 @@ public final class FleetEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
-            return present == null || !present.downtimes().containsKey(member)
+            return present == null || !present.maintenance().downtimes().containsKey(member)
                     ? state
                     : state.with(
                             present.withDowntime(member, null),
@@ -172,7 +172,7 @@ public final class FleetEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
-            if (present == null || present.streak().failovers() == 0) {
+            if (present == null || present.history().streak().failovers() == 0) {
                 return state;
             }
             return state.with(

@@ -20,28 +20,13 @@ import org.jspecify.annotations.Nullable;
  * @param positionKind how the group's positions compare
  * @param policy the group's guarantees
  * @param epoch the group's fencing number; never falls
- * @param primary the member that takes writes, or is to; during {@link Phase.Sealing} and {@link Phase.Draining} the member that is
- *     being replaced
- * @param primaryInstance the server process that may open under this epoch; a server that was restarted since stays fenced
- * @param acknowledgers a lower bound of how many acknowledgements each commit of the primary has waited for; 0 if that isn't known.
- *     Every proof that nothing is lost relies on this number
- * @param floor the position that every candidate of a lossless group must hold: the last candidate's position when it was chosen.
- *     Otherwise a write that only the last candidate had would be lost if it died before passing the write on
+ * @param reign the primary, and the facts that every proof about it relies on
  * @param phase where the group is between two steady states
  * @param members the members, by name
- * @param peers the members whose agents must all extend the lease when the primary goes on without masters. Every list that the
- *     primary's agent has contains them all, so one refusal is enough. Empty until that agent has confirmed a list; without a list
- *     the primary can't go on
- * @param pause the pause of this group; null if there is none
- * @param downtimes the members under maintenance, by name, with the operator and the end time; never the primary
- * @param streak the group's automatic failovers in a row
- * @param classes the traffic classes by their names, which no other group's classes have
- * @param serving the members that clients may be sent to
- * @param publishedEpoch the newest epoch whose DNS records were read back from every server
- * @param orders the operators' lasting orders
- * @param lineage the servers from which the group's history can have come
+ * @param maintenance the operators' standing orders
+ * @param history the facts of earlier epochs that still count
+ * @param names the facts that the group's DNS names follow from, beside its primary
  * @param switches the switches for which a hook may still have to be run
- * @param past the facts that the group must remember about operators' removals
  */
 public record Group(
         String name,
@@ -49,30 +34,101 @@ public record Group(
         PositionKind positionKind,
         Policy policy,
         long epoch,
-        String primary,
-        String primaryInstance,
-        int acknowledgers,
-        String floor,
+        Reign reign,
         Phase phase,
         SortedMap<String, Member> members,
-        SortedSet<String> peers,
-        @Nullable Pause pause,
-        SortedMap<String, Pause> downtimes,
-        Streak streak,
-        SortedMap<String, TrafficClass> classes,
-        Serving serving,
-        long publishedEpoch,
-        Orders orders,
-        Lineage lineage,
-        Switches switches,
-        Past past) {
+        Maintenance maintenance,
+        History history,
+        Names names,
+        Switches switches) {
 
     /** Copies the collections. */
     public Group {
         members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
-        peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
-        downtimes = Collections.unmodifiableSortedMap(new TreeMap<>(downtimes));
-        classes = Collections.unmodifiableSortedMap(new TreeMap<>(classes));
+    }
+
+    /**
+     * The primary, and the facts that every proof about it relies on.
+     *
+     * @param primary the member that takes writes, or is to; during {@link Phase.Sealing} and {@link Phase.Draining} the member that
+     *     is being replaced
+     * @param primaryInstance the server process that may open under this epoch; a server that was restarted since stays fenced
+     * @param acknowledgers a lower bound of how many acknowledgements each commit of the primary has waited for; 0 if that isn't
+     *     known. Every proof that nothing is lost relies on this number
+     * @param floor the position that every candidate of a lossless group must hold: the last candidate's position when it was chosen.
+     *     Otherwise a write that only the last candidate had would be lost if it died before passing the write on
+     * @param peers the members whose agents must all extend the lease when the primary goes on without masters. Every list that the
+     *     primary's agent has contains them all, so one refusal is enough. Empty until that agent has confirmed a list; without a list
+     *     the primary can't go on
+     */
+    public record Reign(
+            String primary, String primaryInstance, int acknowledgers, String floor, SortedSet<String> peers) {
+        /** Copies the collection. */
+        public Reign {
+            peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
+        }
+    }
+
+    /**
+     * The facts that the group's DNS names follow from, beside its primary.
+     *
+     * @param classes the traffic classes by their names, which no other group's classes have
+     * @param serving the members that clients may be sent to
+     * @param publishedEpoch the newest epoch whose DNS records were read back from every server
+     */
+    public record Names(SortedMap<String, TrafficClass> classes, Serving serving, long publishedEpoch) {
+        /** Copies the collection. */
+        public Names {
+            classes = Collections.unmodifiableSortedMap(new TreeMap<>(classes));
+        }
+    }
+
+    /**
+     * The operators' standing orders.
+     *
+     * @param pause the pause of this group; null if there is none
+     * @param downtimes the members under maintenance, by name, with the operator and the end time; never the primary
+     * @param orders the operators' lasting orders
+     */
+    public record Maintenance(@Nullable Pause pause, SortedMap<String, Pause> downtimes, Orders orders) {
+        /** Copies the collection. */
+        public Maintenance {
+            downtimes = Collections.unmodifiableSortedMap(new TreeMap<>(downtimes));
+        }
+    }
+
+    /**
+     * The facts of earlier epochs that still count.
+     *
+     * @param streak the group's automatic failovers in a row
+     * @param lineage the servers from which the group's history can have come
+     * @param past the facts that the group must remember about operators' removals
+     */
+    public record History(Streak streak, Lineage lineage, Past past) {}
+
+    /** See {@link Reign#primary}. */
+    public String primary() {
+        return reign.primary();
+    }
+
+    /** See {@link Reign#primaryInstance}. */
+    public String primaryInstance() {
+        return reign.primaryInstance();
+    }
+
+    /** See {@link Reign#acknowledgers}. */
+    public int acknowledgers() {
+        return reign.acknowledgers();
+    }
+
+    /** See {@link Reign#floor}. */
+    public String floor() {
+        return reign.floor();
+    }
+
+    /** See {@link Reign#peers}. */
+    public SortedSet<String> peers() {
+        return reign.peers();
     }
 
     /** The group's guarantee for acknowledged writes. */
@@ -87,7 +143,7 @@ public record Group(
 
     /** True if the primary confirms no write to a client before replicas have it. */
     public boolean commitsWait() {
-        return acknowledgers > 0 && positionKind.acknowledgersLimit() > 0;
+        return reign.acknowledgers() > 0 && positionKind.acknowledgersLimit() > 0;
     }
 
     /** True if no member has been given a lease yet. */
@@ -97,7 +153,7 @@ public record Group(
 
     /** The member that takes writes, or is to. */
     public Member primaryMember() {
-        return member(primary);
+        return member(reign.primary());
     }
 
     /** A member that is known to exist; throws {@link IllegalArgumentException} otherwise. */
@@ -111,9 +167,9 @@ public record Group(
 
     /** The members to which a traffic class is pinned. Other clients are kept away from these members. */
     public SortedSet<String> pinned() {
-        TreeSet<String> names = new TreeSet<>();
-        classes.values().forEach(trafficClass -> names.addAll(trafficClass.pins()));
-        return names;
+        TreeSet<String> pins = new TreeSet<>();
+        names.classes().values().forEach(trafficClass -> pins.addAll(trafficClass.pins()));
+        return pins;
     }
 
     /** The members that may acknowledge the primary's commits, in the order of their names. */
@@ -121,7 +177,7 @@ public record Group(
         // Several rules ask this at each heartbeat, and a stream costs more than the work.
         List<Member> followers = new ArrayList<>(members.size());
         for (Member member : members.values()) {
-            if (member.standing() == Standing.FOLLOWING && !member.name().equals(primary)) {
+            if (member.standing() == Standing.FOLLOWING && !member.name().equals(reign.primary())) {
                 followers.add(member);
             }
         }
@@ -131,7 +187,7 @@ public record Group(
     /** The members that the read name leads to: the replicas that are well and have no class pinned, or else the primary. */
     public SortedSet<String> readers() {
         SortedSet<String> readers = wellReplicas();
-        return readers.isEmpty() ? new TreeSet<>(List.of(primary)) : readers;
+        return readers.isEmpty() ? new TreeSet<>(List.of(reign.primary())) : readers;
     }
 
     /** The replicas that are well and to which no class is pinned. */
@@ -139,7 +195,7 @@ public record Group(
         SortedSet<String> pinned = pinned();
         TreeSet<String> replicas = new TreeSet<>();
         for (Member follower : followers()) {
-            if (serving.well().contains(follower.name()) && !pinned.contains(follower.name())) {
+            if (names.serving().well().contains(follower.name()) && !pinned.contains(follower.name())) {
                 replicas.add(follower.name());
             }
         }
@@ -148,18 +204,19 @@ public record Group(
 
     /** True if an operator has taken the member out of service. */
     public boolean outOfService(String member) {
-        return orders.fenced().containsKey(member);
+        return maintenance.orders().fenced().containsKey(member);
     }
 
     /** The text that follows the name of a member that lacks transactions which the primary can't hand out any more. */
     public String mustBeRebuilt(String member) {
-        return "lacks transactions that " + primary + " has purged: hactl rebuild " + name + " " + member
+        return "lacks transactions that " + reign.primary() + " has purged: hactl rebuild " + name + " " + member
                 + " --reason ...";
     }
 
     /** The hosts at which a member serves clients: its own address, or the addresses of a cluster's nodes. */
     public SortedSet<String> hostsOf(String member) {
-        return serving.hosts()
+        return names.serving()
+                .hosts()
                 .getOrDefault(
                         member, new TreeSet<>(List.of(member(member).address().host())));
     }
@@ -171,11 +228,11 @@ public record Group(
 
     /** True if both groups agree in everything that their DNS names follow from. */
     boolean namedAs(Group other) {
-        return primary.equals(other.primary)
+        return reign.primary().equals(other.reign.primary())
                 && namesEpoch() == other.namesEpoch()
                 && members.equals(other.members)
-                && classes.equals(other.classes)
-                && serving.equals(other.serving);
+                && names.classes().equals(other.names.classes())
+                && names.serving().equals(other.names.serving());
     }
 
     /**
@@ -183,7 +240,7 @@ public record Group(
      * every acknowledged write is known to one of those followers.
      */
     public int sealsNeeded() {
-        return followers().size() - acknowledgers + 1;
+        return followers().size() - reign.acknowledgers() + 1;
     }
 
     /**
@@ -217,7 +274,7 @@ public record Group(
     public SortedSet<String> peersWanted() {
         TreeSet<String> names = new TreeSet<>();
         for (Member follower : followers()) {
-            if (follower.electable() && !downtimes.containsKey(follower.name())) {
+            if (follower.electable() && !maintenance.downtimes().containsKey(follower.name())) {
                 names.add(follower.name());
             }
         }
@@ -261,7 +318,9 @@ public record Group(
         changed.put(member.name(), member);
         return with(draft -> {
             draft.members = changed;
-            draft.past = past.removed().contains(member.name()) ? past.with(member.name(), false) : past;
+            draft.past = history.past().removed().contains(member.name())
+                    ? history.past().with(member.name(), false)
+                    : history.past();
         });
     }
 
@@ -277,16 +336,16 @@ public record Group(
         return with(draft -> {
             draft.members = left;
             draft.downtimes = without(name);
-            draft.serving = serving.without(name);
-            draft.orders = orders.withFenced(name, null);
+            draft.serving = names.serving().without(name);
+            draft.orders = maintenance.orders().withFenced(name, null);
             draft.floor = newFloor;
-            draft.past = past.with(name, true);
+            draft.past = history.past().with(name, true);
         });
     }
 
     /** True if no member has been promoted since the group was adopted. Its primary may have been open before the adoption. */
     public boolean atFirstEpoch() {
-        return epoch == past.firstEpoch();
+        return epoch == history.past().firstEpoch();
     }
 
     Group withAcknowledgers(int newAcknowledgers) {
@@ -302,7 +361,7 @@ public record Group(
     }
 
     private SortedMap<String, Pause> without(String member) {
-        TreeMap<String, Pause> left = new TreeMap<>(downtimes);
+        TreeMap<String, Pause> left = new TreeMap<>(maintenance.downtimes());
         left.remove(member);
         return left;
     }
@@ -321,13 +380,13 @@ public record Group(
     }
 
     Group withClass(String className, TrafficClass trafficClass) {
-        TreeMap<String, TrafficClass> changed = new TreeMap<>(classes);
+        TreeMap<String, TrafficClass> changed = new TreeMap<>(names.classes());
         changed.put(className, trafficClass);
         return with(draft -> draft.classes = changed);
     }
 
     Group withoutClass(String className) {
-        TreeMap<String, TrafficClass> left = new TreeMap<>(classes);
+        TreeMap<String, TrafficClass> left = new TreeMap<>(names.classes());
         left.remove(className);
         return with(draft -> draft.classes = left);
     }
@@ -350,14 +409,16 @@ public record Group(
 
     Group openedBy(String member) {
         return with(draft -> {
-            draft.lineage = lineage.openedBy(member);
-            draft.past = past.withPermission();
+            draft.lineage = history.lineage().openedBy(member);
+            draft.past = history.past().withPermission();
         });
     }
 
     /** The part of a member's history that can have been promised to clients. */
     public Position promised(Position held) {
-        return lineage.known() ? held.promisedBy(lineage.writers(), positionKind.parse(floor)) : held;
+        return history.lineage().known()
+                ? held.promisedBy(history.lineage().writers(), positionKind.parse(reign.floor()))
+                : held;
     }
 
     /**
@@ -366,89 +427,18 @@ public record Group(
      * writes count beyond the floor.
      */
     public Position acknowledged(Position held) {
-        return lineage.known() ? held.promisedBy(lineage.newestWriter(), positionKind.parse(floor)) : held;
+        return history.lineage().known()
+                ? held.promisedBy(history.lineage().newestWriter(), positionKind.parse(reign.floor()))
+                : held;
     }
 
     Group withSwitches(Switches newSwitches) {
         return with(draft -> draft.switches = newSwitches);
     }
 
-    private Group with(Consumer<Draft> change) {
-        Draft draft = new Draft(this);
+    private Group with(Consumer<GroupDraft> change) {
+        GroupDraft draft = new GroupDraft(this);
         change.accept(draft);
         return draft.group();
-    }
-
-    /** The changeable fields of a group, so that a change names only the fields that it is about. */
-    private static final class Draft {
-        private final Group before;
-        private Policy policy;
-        private long epoch;
-        private String primary;
-        private String primaryInstance;
-        private int acknowledgers;
-        private String floor;
-        private Phase phase;
-        private SortedMap<String, Member> members;
-        private SortedSet<String> peers;
-        private @Nullable Pause pause;
-        private SortedMap<String, Pause> downtimes;
-        private Streak streak;
-        private SortedMap<String, TrafficClass> classes;
-        private Serving serving;
-        private long publishedEpoch;
-        private Orders orders;
-        private Lineage lineage;
-        private Switches switches;
-        private Past past;
-
-        Draft(Group before) {
-            this.before = before;
-            this.policy = before.policy;
-            this.epoch = before.epoch;
-            this.primary = before.primary;
-            this.primaryInstance = before.primaryInstance;
-            this.acknowledgers = before.acknowledgers;
-            this.floor = before.floor;
-            this.phase = before.phase;
-            this.members = before.members;
-            this.peers = before.peers;
-            this.pause = before.pause;
-            this.downtimes = before.downtimes;
-            this.streak = before.streak;
-            this.classes = before.classes;
-            this.serving = before.serving;
-            this.publishedEpoch = before.publishedEpoch;
-            this.orders = before.orders;
-            this.lineage = before.lineage;
-            this.switches = before.switches;
-            this.past = before.past;
-        }
-
-        Group group() {
-            return new Group(
-                    before.name,
-                    before.engine,
-                    before.positionKind,
-                    policy,
-                    epoch,
-                    primary,
-                    primaryInstance,
-                    acknowledgers,
-                    floor,
-                    phase,
-                    members,
-                    peers,
-                    pause,
-                    downtimes,
-                    streak,
-                    classes,
-                    serving,
-                    publishedEpoch,
-                    orders,
-                    lineage,
-                    switches,
-                    past);
-        }
     }
 }

@@ -35,8 +35,8 @@ public final class Invariants {
         if (!is.members().containsKey(is.primary())) {
             return name + ": primary " + is.primary() + " is no member";
         }
-        if (is.publishedEpoch() > is.epoch()) {
-            return name + ": names of epoch " + is.publishedEpoch() + " are published at epoch " + is.epoch();
+        if (is.names().publishedEpoch() > is.epoch()) {
+            return name + ": names of epoch " + is.names().publishedEpoch() + " are published at epoch " + is.epoch();
         }
         if (was == null || was.equals(is)) {
             return null;
@@ -44,9 +44,10 @@ public final class Invariants {
         if (entry instanceof Entry.AtEpoch based && based.epoch() != was.epoch()) {
             return name + ": an entry based on epoch " + based.epoch() + " changed it at epoch " + was.epoch();
         }
-        if (is.epoch() < was.epoch() || is.publishedEpoch() < was.publishedEpoch()) {
+        if (is.epoch() < was.epoch()
+                || is.names().publishedEpoch() < was.names().publishedEpoch()) {
             return name + ": its epoch went from " + was.epoch() + " to " + is.epoch() + ", its names from "
-                    + was.publishedEpoch() + " to " + is.publishedEpoch();
+                    + was.names().publishedEpoch() + " to " + is.names().publishedEpoch();
         }
         boolean moved =
                 !is.primary().equals(was.primary()) || !is.primaryInstance().equals(was.primaryInstance());

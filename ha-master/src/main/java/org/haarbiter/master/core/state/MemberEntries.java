@@ -17,10 +17,7 @@ public final class MemberEntries {
     /**
      * A group is adopted: its topology was unambiguous, or an operator named the primary.
      *
-     * @param instance the primary's server process
-     * @param acknowledgers how many acknowledgements the primary's commits are known to have waited for
-     * @param floor the position that the primary held. It isn't known how earlier commits were acknowledged, so every later candidate of
-     *     a lossless group must hold this position
+     * @param start the primary as it was found
      * @param acceptDataLoss whether an operator accepts that data on other members may be lost
      */
     public record GroupAdopted(
@@ -28,10 +25,7 @@ public final class MemberEntries {
             String engine,
             PositionKind positionKind,
             Policy policy,
-            String primary,
-            String instance,
-            int acknowledgers,
-            String floor,
+            Start start,
             boolean acceptDataLoss,
             SortedMap<String, Member> members,
             String by,
@@ -42,6 +36,16 @@ public final class MemberEntries {
         public GroupAdopted {
             members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
         }
+
+        /**
+         * The primary as it was found.
+         *
+         * @param instance the primary's server process
+         * @param acknowledgers how many acknowledgements the primary's commits are known to have waited for
+         * @param floor the position that the primary held. It isn't known how earlier commits were acknowledged, so every later candidate
+         *     of a lossless group must hold this position
+         */
+        public record Start(String primary, String instance, int acknowledgers, String floor) {}
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -62,23 +66,17 @@ public final class MemberEntries {
                     positionKind,
                     policy,
                     epoch,
-                    primary,
-                    instance,
-                    acknowledgers,
-                    floor,
+                    new Group.Reign(
+                            start.primary(), start.instance(), start.acknowledgers(), start.floor(), new TreeSet<>()),
                     new Phase.Promoting(""),
                     members,
-                    new TreeSet<>(),
-                    null,
-                    new TreeMap<>(),
-                    Streak.NONE,
-                    classes,
-                    Serving.ofAll(new TreeSet<>(members.keySet())),
-                    0,
-                    Orders.NONE,
-                    Lineage.adopted(members, primary),
-                    Switches.NONE,
-                    new Past(epoch, new TreeSet<>(), false));
+                    new Group.Maintenance(null, new TreeMap<>(), Orders.NONE),
+                    new Group.History(
+                            Streak.NONE,
+                            Lineage.adopted(members, start.primary()),
+                            new Past(epoch, new TreeSet<>(), false)),
+                    new Group.Names(classes, Serving.ofAll(new TreeSet<>(members.keySet())), 0),
+                    Switches.NONE);
             return state.withAdopted(
                     adopted,
                     event(
@@ -87,7 +85,7 @@ public final class MemberEntries {
                             epoch,
                             "group-adopted",
                             by,
-                            "adopted with primary " + primary + " and " + (members.size() - 1) + " replicas"
+                            "adopted with primary " + start.primary() + " and " + (members.size() - 1) + " replicas"
                                     + (acceptDataLoss ? "; data loss accepted by a person" : ""),
                             details(
                                     "evidence",
@@ -95,7 +93,7 @@ public final class MemberEntries {
                                     "members",
                                     String.join(",", members.keySet()),
                                     "primary",
-                                    primary)));
+                                    start.primary())));
         }
     }
 
@@ -181,7 +179,7 @@ public final class MemberEntries {
             boolean known = present.members().containsKey(member.name());
             return state.with(
                     present.withMember(member.with(Standing.FOLLOWING))
-                            .withLineage(present.lineage().joined(member.name())),
+                            .withLineage(present.history().lineage().joined(member.name())),
                     event(
                             index,
                             this,
@@ -306,7 +304,7 @@ public final class MemberEntries {
             }
             Orders.Fenced order = new Orders.Fenced(by, reason, wallMillis);
             return state.with(
-                    present.withOrders(present.orders().withFenced(member, order)),
+                    present.withOrders(present.maintenance().orders().withFenced(member, order)),
                     event(
                             index,
                             this,
@@ -328,7 +326,7 @@ public final class MemberEntries {
                 return state;
             }
             return state.with(
-                    present.withOrders(present.orders().withFenced(member, null)),
+                    present.withOrders(present.maintenance().orders().withFenced(member, null)),
                     event(
                             index,
                             this,

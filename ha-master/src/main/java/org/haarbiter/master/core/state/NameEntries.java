@@ -24,7 +24,7 @@ public final class NameEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
-            if (present == null || present.epoch() != epoch || present.publishedEpoch() >= epoch) {
+            if (present == null || present.epoch() != epoch || present.names().publishedEpoch() >= epoch) {
                 return state;
             }
             return state.with(
@@ -59,7 +59,7 @@ public final class NameEntries {
                     || state.endpoints().containsKey(name)) {
                 return state;
             }
-            TrafficClass before = present.classes().get(name);
+            TrafficClass before = present.names().classes().get(name);
             return state.with(
                     present.withClass(name, trafficClass),
                     event(
@@ -80,7 +80,7 @@ public final class NameEntries {
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
             if (present == null
-                    || !TrafficClass.REMOVED.equals(present.classes().get(name))) {
+                    || !TrafficClass.REMOVED.equals(present.names().classes().get(name))) {
                 return state;
             }
             return state.with(
@@ -114,9 +114,9 @@ public final class NameEntries {
             TreeMap<String, String> details = new TreeMap<>();
             changes.forEach((name, serving) -> {
                 Group present = state.group(name);
-                if (present != null && !present.serving().equals(serving)) {
+                if (present != null && !present.names().serving().equals(serving)) {
                     changed.put(name, present.withServing(serving));
-                    details.put(name, serving.changedFrom(present.serving()));
+                    details.put(name, serving.changedFrom(present.names().serving()));
                 }
             });
             if (changed.isEmpty()) {

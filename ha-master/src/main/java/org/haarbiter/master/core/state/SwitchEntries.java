@@ -25,7 +25,7 @@ public final class SwitchEntries {
             return present == null
                     ? state
                     : state.with(
-                            present.withOrders(present.orders().withSwitchover(order)),
+                            present.withOrders(present.maintenance().orders().withSwitchover(order)),
                             event(
                                     index,
                                     this,
@@ -47,11 +47,12 @@ public final class SwitchEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
-            Orders.Scheduled order = present == null ? null : present.orders().switchover();
+            Orders.Scheduled order =
+                    present == null ? null : present.maintenance().orders().switchover();
             return present == null || order == null || order.atWallMillis() != atWallMillis
                     ? state
                     : state.with(
-                            present.withOrders(present.orders().withSwitchover(null)),
+                            present.withOrders(present.maintenance().orders().withSwitchover(null)),
                             event(
                                     index,
                                     this,
@@ -198,11 +199,11 @@ public final class SwitchEntries {
             if (vanguard != null) {
                 details.put("vanguard", vanguard);
             }
-            Orders.Scheduled scheduled = present.orders().switchover();
+            Orders.Scheduled scheduled = present.maintenance().orders().switchover();
             // It is made now; one that is to come stays.
             Orders orders = scheduled != null && scheduled.atWallMillis() <= wallMillis
-                    ? present.orders().withSwitchover(null)
-                    : present.orders();
+                    ? present.maintenance().orders().withSwitchover(null)
+                    : present.maintenance().orders();
             Switches.Switch prepared = new Switches.Switch(
                     index, epoch + 1, true, false, false, present.primary(), candidate, by, reason, false, null);
             return state.with(
@@ -334,7 +335,9 @@ public final class SwitchEntries {
             }
             // A drill is no sign of a fault, and must not make the next failover wait.
             boolean counts = trigger.isFailover() && !(present.phase() instanceof Phase.Drilling);
-            Streak streak = counts ? new Streak(failovers, wallMillis) : present.streak();
+            Streak streak = counts
+                    ? new Streak(failovers, wallMillis)
+                    : present.history().streak();
             if (trigger == Trigger.MANUAL) {
                 streak = Streak.NONE;
             }
@@ -419,7 +422,7 @@ public final class SwitchEntries {
             }
             String floor = present.promised(present.positionKind().parse(upTo)).toString();
             next = next.withPrimary(candidate, instance, present.acknowledgers(), floor, new Phase.Promoting(upTo))
-                    .withLineage(present.lineage().chosen(evidence.getOrDefault(WRITER, ""), parted));
+                    .withLineage(present.history().lineage().chosen(evidence.getOrDefault(WRITER, ""), parted));
             // The new primary has no list yet. Under this epoch it can't go on without masters until the log says that
             // it has.
             next = next.withAcknowledgers(next.acknowledgersAtFirst())
