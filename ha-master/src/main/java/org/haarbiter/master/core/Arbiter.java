@@ -8,7 +8,6 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Supplier;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.acts.Commands;
 import org.haarbiter.master.core.acts.Plan;
@@ -54,7 +53,7 @@ public final class Arbiter {
     private final Listening listening;
     private final FleetWatch fleet;
     private final Turns turns;
-    private final TreeMap<String, RuntimeException> faults = new TreeMap<>();
+    private final GroupFaults faults = new GroupFaults(memories);
     private ClusterState state = ClusterState.empty();
 
     /** Creates an arbiter that knows nothing yet. */
@@ -268,7 +267,7 @@ public final class Arbiter {
         if (!leading() || memory.pending() != null) {
             return null;
         }
-        Verdict verdict = alone(name, () -> Rule.decide(view(name, turns.inOrder(), nowNanos, wallMillis)));
+        Verdict verdict = faults.alone(name, () -> Rule.decide(view(name, turns.inOrder(), nowNanos, wallMillis)));
         if (verdict instanceof Verdict.Hold hold) {
             memory.due(hold.untilNanos());
             if (hold.forTurn()) {
@@ -278,28 +277,9 @@ public final class Arbiter {
         return verdict instanceof Verdict.Act act ? taken(memory, act.entry(), nowNanos) : null;
     }
 
-    /**
-     * Judges one group in isolation. Members may report anything, and a report that makes a rule fail must not keep other groups from
-     * being judged. The failed group is judged again once its agents have reported anew.
-     */
-    private <T> @Nullable T alone(String group, Supplier<@Nullable T> look) {
-        try {
-            return look.get();
-        } catch (RuntimeException e) {
-            faults.put(group, e);
-            GroupMemory memory = memories.get(group);
-            if (memory != null) {
-                memory.forgetHeard();
-            }
-            return null;
-        }
-    }
-
-    /** The faults since the last call, by group name. */
+    /** The faults of groups since the last call, by the groups' names. */
     public SortedMap<String, RuntimeException> takeFaults() {
-        TreeMap<String, RuntimeException> taken = new TreeMap<>(faults);
-        faults.clear();
-        return taken;
+        return faults.take();
     }
 
     private Entry taken(GroupMemory memory, Entry entry, long nowNanos) {
@@ -340,7 +320,7 @@ public final class Arbiter {
         TreeMap<String, Serving> changes = new TreeMap<>();
         for (Group group : state.groups().values()) {
             String name = group.name();
-            Serving found = alone(name, () -> memory(name).serving(view(name, nowNanos, wallMillis)));
+            Serving found = faults.alone(name, () -> memory(name).serving(view(name, nowNanos, wallMillis)));
             if (found != null && !found.equals(group.names().serving())) {
                 changes.put(group.name(), found);
             }
@@ -466,7 +446,7 @@ public final class Arbiter {
             // It may have come back meanwhile: it must not follow, and acknowledge, while it is being taken off.
             return null;
         }
-        return alone(
+        return faults.alone(
                 group, () -> Goals.of(state.group(group), heard, memory.heard(), memory.history(), term(), limits));
     }
 

@@ -36,7 +36,7 @@ final class Outage {
         }
         boolean allBack = sealed.size() == group.followers().size();
         long lost = old.sighting().fitness().lostMillis();
-        if (lost >= 0 && within(group.policy(), lost) && Choice.mayBeAgain(view, old, sealing)) {
+        if (lost >= 0 && within(group.policy(), lost) && Candidacy.mayBeAgain(view, old, sealing)) {
             return lost == 0 || allBack || view.phaseNanos() >= TOGETHER_NANOS
                     ? Choice.choose(view, old, old.received(), sealed, "it was restarted and " + kept(lost))
                     : new Hold(group.primary() + " was restarted and " + kept(lost)
@@ -57,7 +57,7 @@ final class Outage {
                 return new Hold("all followers are empty, as " + group.primary() + " is, and " + other
                         + " may have data" + Advice.overrides(view));
             }
-            if (full.isEmpty() && Choice.mayBeAgain(view, old, sealing)) {
+            if (full.isEmpty() && Candidacy.mayBeAgain(view, old, sealing)) {
                 return Choice.choose(
                         view,
                         old,
@@ -67,7 +67,7 @@ final class Outage {
             }
             if (!able.isEmpty()) {
                 Heard best = Preference.best(view, leastLost(view, able));
-                if (!Choice.mayBe(view, best, sealing)) {
+                if (!Candidacy.mayBe(view, best, sealing)) {
                     return null;
                 }
                 List<Heard> newest = leastLost(view, full);
@@ -145,12 +145,12 @@ final class Outage {
         List<Heard> alike = able.stream().filter(heard -> lost(heard) == least).toList();
         // Of those of whom nobody knows, one that is still of the group's history has run on; the newest part of it
         // first.
-        List<Heard> present = Choice.ofPresentHistory(view, alike);
+        List<Heard> present = Holders.ofPresentHistory(view, alike);
         Position newest = view.said().history().newest();
         List<Heard> latest = newest == null
                 ? List.of()
                 : present.stream()
-                        .filter(heard -> Choice.share(newest, heard.received()))
+                        .filter(heard -> Holders.share(newest, heard.received()))
                         .toList();
         return latest.isEmpty() ? present : latest;
     }

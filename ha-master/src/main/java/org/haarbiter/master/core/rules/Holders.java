@@ -1,0 +1,192 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.View;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Standing;
+import org.haarbiter.words.Position;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the members that hold every write which must not be lost, and says where that can't be proved. */
+final class Holders {
+    private Holders() {}
+
+    /** Why it can't be proved that every acknowledged write is known; null where it is proved. */
+    static @Nullable String gapInProof(View view, List<Heard> sealed) {
+        Group group = view.adopted();
+        if (group.acknowledgers() < 1) {
+            return "it isn't known that commits waited for acknowledgements";
+        }
+        long complete = complete(sealed);
+        if (complete < group.sealsNeeded()) {
+            return complete + " of the " + group.sealsNeeded()
+                    + " followers that are needed are sealed with a whole history";
+        }
+        Heard from = view.heardOf(group.primary());
+        if (from != null && from.sighting().acknowledgers() > group.followers().size()) {
+            return group.primary() + " had " + from.sighting().acknowledgers()
+                    + " acknowledgers, and the group has only "
+                    + group.followers().size() + " followers";
+        }
+        return null;
+    }
+
+    static long complete(List<Heard> sealed) {
+        return sealed.stream().filter(h -> h.sighting().historyComplete()).count();
+    }
+
+    /**
+     * The old primary, if it is back, fenced, and may be the candidate: it holds all that the sealed followers have. A restart may have
+     * cost it writes that it had acknowledged. Then enough followers must be sealed, since one of them acknowledged each write too.
+     */
+    static @Nullable Heard oldPrimary(View view, List<Heard> sealed) {
+        Group group = view.adopted();
+        Heard from = view.heardOf(group.primary());
+        return from != null
+                        && from.fenced(group.epoch())
+                        && (from.sighting().historyComplete()
+                                || (group.losslessByAcknowledgements() && gapInProof(view, sealed) == null))
+                        && coversAll(view, from.received(), sealed)
+                        && from.received().covers(group.positionKind().parse(group.floor()))
+                ? from
+                : null;
+    }
+
+    /**
+     * A member that was away but may become the primary, since the abandoned candidate has written nothing that the member lacks. The
+     * member that took writes last is preferred. Null if there is none. For the primary itself see {@link #oldPrimary}.
+     */
+    static @Nullable Heard returned(View view, List<Heard> sealed, Phase.Sealing sealing) {
+        Group group = view.adopted();
+        Heard given = view.heardOf(group.primary());
+        // Whatever a restart took from a MySQL or MariaDB server, its position shows whether it has all that is needed.
+        boolean positionsTell = group.positionKind().ofTransactions();
+        List<Heard> whole = new ArrayList<>();
+        for (Member member : group.members().values()) {
+            Heard heard = view.heardOf(member.name());
+            if (heard == null
+                    || member.name().equals(group.primary())
+                    || member.standing() == Standing.FOLLOWING
+                    || heard.sighting().rebuilding()
+                    || !heard.fenced(group.epoch())
+                    || heard.sighting().sealedEpoch() != group.epoch()
+                    || !(heard.sighting().historyComplete() || positionsTell)
+                    || !Candidacy.mayBeAgain(view, heard, sealing)
+                    || !coversAll(view, heard.received(), sealed)
+                    || !heard.received().covers(group.positionKind().parse(group.floor()))) {
+                continue;
+            }
+            boolean wroteLast = member.name().equals(group.history().lineage().opened());
+            // The candidate may have opened unheard: what it wrote then is in its own history, or some follower has
+            // it.
+            boolean knowsAll = given != null
+                    && given.fenced(group.epoch())
+                    && given.sighting().historyComplete()
+                    && heard.received().covers(group.promised(given.received()));
+            if (knowsAll || (wroteLast && group.losslessByAcknowledgements() && gapInProof(view, sealed) == null)) {
+                if (wroteLast) {
+                    return heard;
+                }
+                whole.add(heard);
+            }
+        }
+        return whole.isEmpty() ? null : Preference.best(view, whole);
+    }
+
+    /**
+     * The member that holds all that any member has, and all known promised writes, once every member is back and cut off. If it can't
+     * be proved that every acknowledged write is known, an operator couldn't choose better. Null if there is no such member. A member
+     * whose rebuild an operator has ordered doesn't count: its data was given up with that order.
+     */
+    static @Nullable Heard newestOfAll(View view, Phase.Sealing sealing) {
+        Group group = view.adopted();
+        if (group.positionKind().copiedByFollowing()) {
+            return null;
+        }
+        List<Heard> all = new ArrayList<>();
+        for (Member member : group.members().values()) {
+            if (member.donor() != null) {
+                continue;
+            }
+            Heard heard = Stopped.cutOff(view, member.name());
+            if (heard == null || heard.sighting().fitness().empty()) {
+                return null;
+            }
+            all.add(heard);
+        }
+        List<Heard> most = covering(view, all, all);
+        List<Heard> newest = (most.isEmpty() ? holdingWhatWasAcknowledged(view, all) : most)
+                .stream()
+                        .filter(heard -> Candidacy.mayBe(view, heard, sealing)
+                                && heard.received().covers(group.positionKind().parse(group.floor())))
+                        .toList();
+        return newest.isEmpty() ? null : Preference.best(view, newest);
+    }
+
+    /**
+     * The followers that hold every write that can have been acknowledged, for histories that have parted. An old primary may hold
+     * unacknowledged commits, beside what its successor wrote.
+     */
+    private static List<Heard> holdingWhatWasAcknowledged(View view, List<Heard> all) {
+        Group group = view.adopted();
+        return all.stream()
+                .filter(heard -> group.member(heard.sighting().member()).standing() == Standing.FOLLOWING)
+                .filter(heard ->
+                        all.stream().allMatch(other -> heard.received().covers(group.acknowledged(other.received()))))
+                .toList();
+    }
+
+    /** True if unreachable followers may hold data that a restart took from a reachable follower, which would then overwrite them. */
+    static boolean mayHoldMore(Group group, List<Heard> sealed) {
+        return group.positionKind().copiedByFollowing()
+                && sealed.size() < group.followers().size();
+    }
+
+    /** The sealed members that hold all that the others hold. */
+    static List<Heard> newest(View view, List<Heard> sealed) {
+        if (!view.adopted().positionKind().copiedByFollowing()) {
+            return covering(view, sealed, sealed);
+        }
+        List<Heard> whole = sealed.stream()
+                .filter(heard -> heard.sighting().historyComplete())
+                .toList();
+        List<Heard> present = ofPresentHistory(view, sealed);
+        List<Heard> newest = covering(view, present, present).stream()
+                .filter(heard -> heard.sighting().historyComplete() || coversAll(view, heard.received(), sealed))
+                .toList();
+        return newest.isEmpty() ? covering(view, whole, whole) : newest;
+    }
+
+    private static List<Heard> covering(View view, List<Heard> some, List<Heard> others) {
+        return some.stream()
+                .filter(heard -> coversAll(view, heard.received(), others))
+                .toList();
+    }
+
+    /**
+     * The sealed members that share the present history. A Redis server that was restarted, or was away while two histories began,
+     * doesn't know that it is part of the present history. It can't be compared with the servers that do.
+     */
+    static List<Heard> ofPresentHistory(View view, List<Heard> sealed) {
+        Group group = view.adopted();
+        Position floor = group.positionKind().parse(group.floor());
+        Position newest = view.said().history().newest();
+        List<Heard> present = sealed.stream()
+                .filter(h -> share(floor, h.received()) || (newest != null && share(newest, h.received())))
+                .toList();
+        return present.isEmpty() ? sealed : present;
+    }
+
+    static boolean share(Position some, Position other) {
+        return some.minus(other).transactions() < some.transactions();
+    }
+
+    /** True if the position holds every write of the other members that can have been promised to clients. */
+    static boolean coversAll(View view, Position position, List<Heard> others) {
+        return others.stream().allMatch(other -> position.covers(view.adopted().promised(other.received())));
+    }
+}
