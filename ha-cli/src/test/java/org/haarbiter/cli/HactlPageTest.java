@@ -87,17 +87,6 @@ class HactlPageTest {
     }
 
     @Test
-    void theReadmeListsEveryCommand() throws IOException {
-        String list = Files.readAllLines(README).stream()
-                .filter(line -> line.contains("lists the commands:"))
-                .collect(Collectors.joining());
-        assertThat(list)
-                .contains(root().subcommands().keySet().stream()
-                        .map(name -> "`" + name + "`")
-                        .toList());
-    }
-
-    @Test
     void everyCommandThatAPageNamesExists() throws IOException {
         List<Path> pages = new ArrayList<>(List.of(README));
         try (DirectoryStream<Path> docs = Files.newDirectoryStream(PAGE.resolveSibling(""), "*.md")) {

@@ -14,6 +14,7 @@ import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.PromiseEntries;
 import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
@@ -140,7 +141,7 @@ final class Truth {
             about.accepts(is.epoch());
             world.count("data-loss-accepted");
         }
-        if (entry instanceof SwitchEntries.AcknowledgersChanged
+        if (entry instanceof PromiseEntries.AcknowledgersChanged
                 && was != null
                 && is.acknowledgers() > was.acknowledgers()) {
             // The primary was looked at before somebody kept these from waiting: nobody can have known of them.
@@ -176,7 +177,7 @@ final class Truth {
             about.writerEpochs.put(is.primary(), is.epoch());
             about.choseLossless = is.durability() == Durability.LOSSLESS;
         }
-        if (entry instanceof SwitchEntries.PolicyChanged) {
+        if (entry instanceof PromiseEntries.PolicyChanged) {
             about.acknowledged.clear();
             about.recent.clear();
         }

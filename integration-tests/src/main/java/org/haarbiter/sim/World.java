@@ -18,6 +18,7 @@ import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.PromiseEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Heartbeat;
@@ -271,7 +272,7 @@ final class World {
         if (entry instanceof MemberEntries.MemberAway e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.member();
         }
-        if (entry instanceof SwitchEntries.AcknowledgersChanged e) {
+        if (entry instanceof PromiseEntries.AcknowledgersChanged e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.acknowledgers();
         }
         if (entry instanceof MemberEntries.GroupAdopted e) {

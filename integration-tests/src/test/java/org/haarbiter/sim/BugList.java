@@ -21,13 +21,13 @@ final class BugList {
             bug(
                     "a Redis primary that came back without its history opens before its followers are heard",
                     master("rules/Choice"),
-                    "if (old != null && !whole && mayHoldMore(group, sealed)) {",
-                    "if (old != null && !whole && mayHoldMore(group, List.of()) && group.followers().isEmpty()) {",
+                    "if (old != null && !whole && Holders.mayHoldMore(group, sealed)) {",
+                    "if (old != null && !whole && Holders.mayHoldMore(group, List.of()) && group.followers().isEmpty()) {",
                     12_000),
             bug(
                     "a Redis replica that came back without its history is promoted before the others are heard",
                     master("rules/Choice"),
-                    "if (!sealing.acceptDataLoss() && !candidates.isEmpty() && mayHoldMore(group, sealed)) {",
+                    "if (!sealing.acceptDataLoss() && !candidates.isEmpty() && Holders.mayHoldMore(group, sealed)) {",
                     "if (group.members().isEmpty()) {",
                     12_000),
             bug(
@@ -44,7 +44,7 @@ final class BugList {
                     12_000),
             bug(
                     "the newest of some servers goes on where all were restarted",
-                    master("rules/Choice"),
+                    master("rules/Holders"),
                     "if (heard == null || heard.sighting().fitness().empty()) {\n                return null;",
                     "if (heard == null || heard.sighting().fitness().empty()) {\n                continue;",
                     12_000),
@@ -125,8 +125,8 @@ final class BugList {
             bug(
                     "one seal too few is thought to be enough",
                     master("state/Group"),
-                    "return followers().size() - acknowledgers + 1;",
-                    "return Math.max(1, followers().size() - acknowledgers);",
+                    "return followers().size() - reign.acknowledgers() + 1;",
+                    "return Math.max(1, followers().size() - reign.acknowledgers());",
                     12_000),
             bug(
                     "the floor is ignored",
@@ -148,13 +148,13 @@ final class BugList {
                     12_000),
             bug(
                     "a candidate is chosen that lacks what another sealed one has",
-                    master("rules/Choice"),
+                    master("rules/Holders"),
                     "return covering(view, sealed, sealed);",
                     "return sealed;",
                     12_000),
             bug(
                     "a history that a restart has shortened is taken for whole",
-                    master("rules/Choice"),
+                    master("rules/Holders"),
                     "return sealed.stream().filter(h -> h.sighting().historyComplete()).count();",
                     "return sealed.size();",
                     12_000),

@@ -275,7 +275,7 @@ class OperationsIT {
     private static String siteOf(GroupView group, String member) {
         return group.members().stream()
                 .filter(m -> m.name().equals(member))
-                .map(member -> member.place().site())
+                .map(one -> one.place().site())
                 .findFirst()
                 .orElseThrow();
     }

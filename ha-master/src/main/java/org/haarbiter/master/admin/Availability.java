@@ -5,26 +5,20 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.admin.ReportView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.SwitchStep;
 import org.jspecify.annotations.Nullable;
 
 /** Reckons from the switch log how long groups took no writes. Pure; for one report. */
 final class Availability {
     private static final String MICROS = "_micros";
     private static final int MOST_OUTAGES = 1_000;
-
-    private static final List<String> KINDS = List.of(
-            "group-adopted",
-            "switch-started",
-            "candidate-chosen",
-            "switch-completed",
-            "switch-abandoned",
-            "names-published");
 
     /** A group's time with its primary at a site. */
     private static final class Cell {
@@ -63,7 +57,7 @@ final class Availability {
 
     /** The event without its evidence, which is most of an entry; null if the report doesn't need the event at all. */
     static @Nullable AuditEvent needed(AuditEvent event) {
-        if (!KINDS.contains(event.kind())) {
+        if (SwitchStep.of(event) == null) {
             return null;
         }
         TreeMap<String, String> details = new TreeMap<>(event.details());
@@ -102,7 +96,7 @@ final class Availability {
                 report.group(
                         one,
                         events.stream()
-                                .filter(e -> e.group().equals(one.name()))
+                                .filter(e -> e.group().equals(one.name()) && SwitchStep.of(e) != null)
                                 .toList());
             }
         }
@@ -125,12 +119,12 @@ final class Availability {
                 }
             });
             long at = event.wallMillis();
-            switch (event.kind()) {
-                case "group-adopted" -> {
+            switch (Objects.requireNonNull(SwitchStep.of(event))) {
+                case GROUP_ADOPTED -> {
                     since = at;
                     primary = event.details().getOrDefault("primary", primary);
                 }
-                case "switch-started" -> {
+                case SWITCH_STARTED -> {
                     boolean planned =
                             event.details().getOrDefault("planned", "").equals("true");
                     if (!planned && downSince < 0) {
@@ -141,8 +135,8 @@ final class Availability {
                     }
                     chosen = "";
                 }
-                case "candidate-chosen" -> chosen = event.details().getOrDefault("candidate", "");
-                case "switch-completed" -> {
+                case CANDIDATE_CHOSEN -> chosen = event.details().getOrDefault("candidate", "");
+                case SWITCH_COMPLETED -> {
                     if (started != null) {
                         boolean planned = downSince < 0;
                         long begin = planned
@@ -159,8 +153,8 @@ final class Availability {
                     downSince = -1;
                     chosen = "";
                 }
-                case "switch-abandoned" -> chosen = "";
-                default -> {
+                case SWITCH_ABANDONED -> chosen = "";
+                case NAMES_PUBLISHED -> {
                     // Only measured.
                 }
             }

@@ -14,6 +14,7 @@ import org.haarbiter.admin.SwitchView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.SwitchStep;
 import org.jspecify.annotations.Nullable;
 
 /** Puts the lines of the switch log together to switches: one for each epoch of a group. */
@@ -50,7 +51,7 @@ final class SwitchLog {
             if (otherGroup || otherEpoch || event.index() <= query.afterIndex()) {
                 continue;
             }
-            if (isStep(event)) {
+            if (SwitchStep.of(event) != null) {
                 steps.computeIfAbsent(new Key(event.group(), event.epoch()), k -> new ArrayList<>())
                         .add(event);
             } else {
@@ -106,7 +107,7 @@ final class SwitchLog {
     static List<SwitchView> switches(List<AuditEvent> past, ClusterState state, MasterFacts facts, String group) {
         Map<Key, List<AuditEvent>> steps = new LinkedHashMap<>();
         for (AuditEvent event : past) {
-            if (event.group().equals(group) && isStep(event)) {
+            if (event.group().equals(group) && SwitchStep.of(event) != null) {
                 steps.computeIfAbsent(new Key(group, event.epoch()), k -> new ArrayList<>())
                         .add(event);
             }
@@ -136,25 +137,13 @@ final class SwitchLog {
         return part == null || by.toLowerCase(Locale.ROOT).contains(part.toLowerCase(Locale.ROOT));
     }
 
-    private static boolean isStep(AuditEvent event) {
-        return switch (event.kind()) {
-            case "group-adopted",
-                    "switch-started",
-                    "candidate-chosen",
-                    "switch-completed",
-                    "switch-abandoned",
-                    "names-published" -> true;
-            default -> false;
-        };
-    }
-
     private static SwitchView one(ClusterState state, MasterFacts facts, Key key, List<AuditEvent> events) {
         AuditEvent first = events.get(0);
-        AuditEvent started = find(events, "switch-started");
-        AuditEvent adopted = find(events, "group-adopted");
-        AuditEvent chosen = find(events, "candidate-chosen");
-        AuditEvent completed = find(events, "switch-completed");
-        boolean abandoned = find(events, "switch-abandoned") != null;
+        AuditEvent started = find(events, SwitchStep.SWITCH_STARTED);
+        AuditEvent adopted = find(events, SwitchStep.GROUP_ADOPTED);
+        AuditEvent chosen = find(events, SwitchStep.CANDIDATE_CHOSEN);
+        AuditEvent completed = find(events, SwitchStep.SWITCH_COMPLETED);
+        boolean abandoned = find(events, SwitchStep.SWITCH_ABANDONED) != null;
         Group group = state.group(key.group());
         boolean present = group != null && group.epoch() == key.epoch();
         String from = detail(started, "from");
@@ -200,7 +189,7 @@ final class SwitchLog {
                         first.wallMillis(),
                         completed == null ? -1 : Math.max(0, completed.wallMillis() - first.wallMillis()),
                         phases),
-                names(facts, group, present, find(events, "names-published") != null),
+                names(facts, group, present, find(events, SwitchStep.NAMES_PUBLISHED) != null),
                 evidence, // A hook before the switch ended before its first step.
                 events.stream()
                         .sorted(Comparator.comparingLong(AuditEvent::index))
@@ -241,8 +230,8 @@ final class SwitchLog {
         return kept && present ? "pending" : "none";
     }
 
-    private static @Nullable AuditEvent find(List<AuditEvent> events, String kind) {
-        return events.stream().filter(e -> e.kind().equals(kind)).findFirst().orElse(null);
+    private static @Nullable AuditEvent find(List<AuditEvent> events, SwitchStep step) {
+        return events.stream().filter(e -> SwitchStep.of(e) == step).findFirst().orElse(null);
     }
 
     private static String detail(@Nullable AuditEvent event, String name) {

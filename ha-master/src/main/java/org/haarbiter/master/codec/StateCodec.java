@@ -13,23 +13,21 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.SortedMap;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Drills;
 import org.haarbiter.master.core.state.Entry;
-import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.FormerGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
-import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.Orders;
 import org.haarbiter.master.core.state.Past;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Switches;
 import org.jspecify.annotations.Nullable;
 
@@ -133,52 +131,6 @@ public final class StateCodec {
         }
     }
 
-    private static final Map<String, Class<? extends Entry>> ENTRIES = Map.ofEntries(
-            Map.entry("group-adopted", MemberEntries.GroupAdopted.class),
-            Map.entry("group-expected", MemberEntries.GroupExpected.class),
-            Map.entry("group-forgotten", MemberEntries.GroupForgotten.class),
-            Map.entry("member-joined", MemberEntries.MemberJoined.class),
-            Map.entry("member-away", MemberEntries.MemberAway.class),
-            Map.entry("member-removed", MemberEntries.MemberRemoved.class),
-            Map.entry("group-names-gone", NameEntries.GroupNamesGone.class),
-            Map.entry("acknowledgers-changed", SwitchEntries.AcknowledgersChanged.class),
-            Map.entry("degraded", SwitchEntries.Degraded.class),
-            Map.entry("policy-changed", SwitchEntries.PolicyChanged.class),
-            Map.entry("member-fenced", MemberEntries.MemberFenced.class),
-            Map.entry("member-unfenced", MemberEntries.MemberUnfenced.class),
-            Map.entry("switchover-scheduled", SwitchEntries.SwitchoverScheduled.class),
-            Map.entry("switchover-unscheduled", SwitchEntries.SwitchoverUnscheduled.class),
-            Map.entry("rebuild-started", MemberEntries.RebuildStarted.class),
-            Map.entry("peers-changed", SwitchEntries.PeersChanged.class),
-            Map.entry("switch-started", SwitchEntries.SwitchStarted.class),
-            Map.entry("drill-started", SwitchEntries.DrillStarted.class),
-            Map.entry("drill-ended", SwitchEntries.DrillEnded.class),
-            Map.entry("preparation-started", SwitchEntries.PreparationStarted.class),
-            Map.entry("preparation-ended", SwitchEntries.PreparationEnded.class),
-            Map.entry("candidate-chosen", SwitchEntries.CandidateChosen.class),
-            Map.entry("switch-completed", SwitchEntries.SwitchCompleted.class),
-            Map.entry("switch-abandoned", SwitchEntries.SwitchAbandoned.class),
-            Map.entry("names-published", NameEntries.NamesPublished.class),
-            Map.entry("failovers-acknowledged", FleetEntries.FailoversAcknowledged.class),
-            Map.entry("class-set", NameEntries.ClassSet.class),
-            Map.entry("serving-changed", NameEntries.ServingChanged.class),
-            Map.entry("records-set", NameEntries.RecordsSet.class),
-            Map.entry("endpoints-set", NameEntries.EndpointGroupSet.class),
-            Map.entry("endpoints-removed", NameEntries.EndpointGroupRemoved.class),
-            Map.entry("endpoints-judged", NameEntries.EndpointsJudged.class),
-            Map.entry("endpoint-ordered", NameEntries.EndpointOrdered.class),
-            Map.entry("endpoint-names-gone", NameEntries.EndpointNamesGone.class),
-            Map.entry("class-forgotten", NameEntries.ClassForgotten.class),
-            Map.entry("paused", FleetEntries.Paused.class),
-            Map.entry("resumed", FleetEntries.Resumed.class),
-            Map.entry("hook-ran", FleetEntries.HookRan.class),
-            Map.entry("downtime-started", FleetEntries.DowntimeStarted.class),
-            Map.entry("downtime-ended", FleetEntries.DowntimeEnded.class),
-            Map.entry("site-paused", FleetEntries.SitePaused.class),
-            Map.entry("site-resumed", FleetEntries.SiteResumed.class),
-            Map.entry("site-evacuated", FleetEntries.SiteEvacuated.class),
-            Map.entry("master-changed", FleetEntries.MasterChanged.class));
-
     private static final Map<String, Class<? extends Phase>> PHASES = Map.of(
             "steady", Phase.Steady.class,
             "drilling", Phase.Drilling.class,
@@ -235,8 +187,20 @@ public final class StateCodec {
                 .addMixIn(MemberEntries.RebuildStarted.class, WithStranger.class)
                 .addMixIn(Policy.class, WithDrills.class)
                 .build();
-        ENTRIES.forEach((name, type) -> json.registerSubtypes(new NamedType(type, name)));
+        registerEntries(Entry.class);
         PHASES.forEach((name, type) -> json.registerSubtypes(new NamedType(type, name)));
+    }
+
+    private void registerEntries(Class<?> type) {
+        if (type.isSealed()) {
+            Arrays.stream(type.getPermittedSubclasses()).forEach(this::registerEntries);
+            return;
+        }
+        Entry.Kind kind = type.getAnnotation(Entry.Kind.class);
+        if (kind == null) {
+            throw new IllegalStateException(type + " has no name in the log (must have an @Entry.Kind)");
+        }
+        json.registerSubtypes(new NamedType(type, kind.value()));
     }
 
     /** An entry for the log. */

@@ -17,6 +17,7 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointShares;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 
@@ -155,7 +156,8 @@ final class MasterMetrics {
         }
         for (AuditEvent event : events) {
             switches.labels(event.group(), event.kind()).inc();
-            if (event.kind().equals("switch-completed") || event.kind().equals("names-published")) {
+            SwitchStep step = SwitchStep.of(event);
+            if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.NAMES_PUBLISHED) {
                 for (Map.Entry<String, String> detail : event.details().entrySet()) {
                     if (detail.getKey().endsWith(SUFFIX)) {
                         String phase =

@@ -3,6 +3,7 @@ package org.haarbiter.master.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.util.stream.Collectors;
 import org.haarbiter.docs.PrintedPage;
 import org.junit.jupiter.api.Test;
 
@@ -14,14 +15,11 @@ class SecurityPageTest {
 
     @Test
     void thePageSaysWhatEachActionNeeds() throws IOException {
-        StringBuilder table = new StringBuilder("\n| action of the API | needs |\n| --- | --- |\n");
-        AdminServer.roles()
-                .forEach((action, role) -> table.append("| `")
-                        .append(action)
-                        .append("` | `")
-                        .append(role.word())
-                        .append("` |\n"));
-        table.append("\n");
+        String table = AdminServer.roles().entrySet().stream()
+                .filter(act -> act.getValue() != Role.OPERATOR)
+                .map(act -> "| `" + act.getKey() + "` | `" + act.getValue().word() + "` |\n")
+                .collect(Collectors.joining(
+                        "", "\n| action of the API | needs |\n| --- | --- |\n", "| every other | `operator` |\n\n"));
         String page = PAGE.text();
         int from = page.indexOf(BEGIN) + BEGIN.length();
         int to = page.indexOf(END, from);

@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Drills;
@@ -30,6 +31,7 @@ import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Orders;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.PromiseEntries;
 import org.haarbiter.master.core.state.RecordsByHand;
 import org.haarbiter.master.core.state.Serving;
 import org.haarbiter.master.core.state.Standing;
@@ -98,11 +100,11 @@ class StateCodecTest {
                 new SwitchEntries.SwitchCompleted("g", 1, details, 2),
                 new NameEntries.NamesPublished("g", 1, details, 3),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", 4),
-                new SwitchEntries.AcknowledgersChanged("g", 1, 2, "said so", 5),
-                new SwitchEntries.Degraded("g", 1, "nobody is left", 5),
-                new SwitchEntries.PolicyChanged(
+                new PromiseEntries.AcknowledgersChanged("g", 1, 2, "said so", 5),
+                new PromiseEntries.Degraded("g", 1, "nobody is left", 5),
+                new PromiseEntries.PolicyChanged(
                         "g", 1, new Policy(Durability.BOUNDED, 5_000, 10, OnNoAcknowledger.WAIT, 3), "me", "speed", 5),
-                new SwitchEntries.PolicyChanged(
+                new PromiseEntries.PolicyChanged(
                         "g",
                         1,
                         new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, 5, Drills.KILL),
@@ -111,7 +113,7 @@ class StateCodecTest {
                         5),
                 new SwitchEntries.DrillStarted("g", 1, "me", "monthly", 5),
                 new SwitchEntries.DrillEnded("g", 1, "it lives", 5),
-                new SwitchEntries.PeersChanged("g", 1, new java.util.TreeSet<>(java.util.Set.of("b", "c")), 5),
+                new PromiseEntries.PeersChanged("g", 1, new java.util.TreeSet<>(java.util.Set.of("b", "c")), 5),
                 new NameEntries.ClassSet(
                         "g",
                         "marketing",
@@ -219,9 +221,13 @@ class StateCodecTest {
             assertThat(codec.entry(codec.entry(entry))).isEqualTo(entry);
             kinds.add(entry.getClass());
         }
-        for (Class<?> half : Entry.class.getPermittedSubclasses()) {
-            assertThat(kinds).containsAll(List.of(half.getPermittedSubclasses()));
-        }
+        assertThat(kinds).containsAll(records(Entry.class).toList());
+    }
+
+    private static Stream<Class<?>> records(Class<?> type) {
+        return type.isSealed()
+                ? Stream.of(type.getPermittedSubclasses()).flatMap(StateCodecTest::records)
+                : Stream.of(type);
     }
 
     @Test

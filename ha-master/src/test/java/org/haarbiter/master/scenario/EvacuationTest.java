@@ -16,6 +16,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.PromiseEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Test;
 
@@ -65,7 +66,7 @@ class EvacuationTest extends TenGroups {
     }
 
     private void important(String group, int priority) {
-        apply(new SwitchEntries.PolicyChanged(
+        apply(new PromiseEntries.PolicyChanged(
                 group, 1, new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, priority), "ann", "test", 0));
     }
 

@@ -17,7 +17,7 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.PromiseEntries;
 import org.junit.jupiter.api.Test;
 
 /** What a leader does when many groups lose their primaries at once. */
@@ -157,9 +157,9 @@ class MassFailureTest extends TenGroups {
 
     @Test
     void groupsSwitchInTurnTheMostImportantFirst() {
-        apply(new SwitchEntries.PolicyChanged(
+        apply(new PromiseEntries.PolicyChanged(
                 "g5", 1, new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, 1), "ann", "orders", 0));
-        apply(new SwitchEntries.PolicyChanged(
+        apply(new PromiseEntries.PolicyChanged(
                 "g0", 1, new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, 9), "ann", "archive", 0));
         peers.forEach((name, peer) -> {
             if (name.member().equals("a")) {

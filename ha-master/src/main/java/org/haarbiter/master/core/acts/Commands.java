@@ -20,8 +20,8 @@ import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.PromiseEntries;
 import org.haarbiter.master.core.state.RecordsByHand;
-import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.TakenNames;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.words.PositionKind;
@@ -134,7 +134,7 @@ public final class Commands {
                 ? Outcome.refused(
                         "group '" + group.name() + "' promises that already: " + before.words(group.positionKind()))
                 : Outcome.accepted(
-                        new SwitchEntries.PolicyChanged(
+                        new PromiseEntries.PolicyChanged(
                                 group.name(), group.epoch(), after, command.by(), command.reason(), view.wallMillis()),
                         "group '" + group.name() + "' is " + after.words(group.positionKind()) + " (before: "
                                 + before.words(group.positionKind()) + ")");

@@ -11,8 +11,8 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.SwitchEntries.AcknowledgersChanged;
-import org.haarbiter.master.core.state.SwitchEntries.Degraded;
+import org.haarbiter.master.core.state.PromiseEntries.AcknowledgersChanged;
+import org.haarbiter.master.core.state.PromiseEntries.Degraded;
 import org.haarbiter.words.Sighting;
 
 /** The rules for commits that wait for acknowledgements that no replica gives. */

@@ -7,7 +7,7 @@ import org.haarbiter.master.core.hearing.WhenArbiterLost;
 import org.haarbiter.master.core.rules.Verdict.Act;
 import org.haarbiter.master.core.rules.Verdict.Pass;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.SwitchEntries.PeersChanged;
+import org.haarbiter.master.core.state.PromiseEntries.PeersChanged;
 
 /** The rule that decides which peers must extend the lease of a primary that hears no master. Stateless. */
 final class Permitting {

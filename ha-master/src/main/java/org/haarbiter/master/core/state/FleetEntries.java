@@ -12,13 +12,17 @@ import java.util.TreeMap;
 /** The entries for operators' temporary orders about a group, a site or the whole fleet, and for the actions taken on them. */
 public final class FleetEntries {
 
+    /** The entries of this file that are an {@link Entry.AtAnyEpoch}. */
+    sealed interface AtAnyEpoch extends Entry.AtAnyEpoch {}
+
     /**
      * Automatic action stops for a group, or for the fleet if the group is empty. Pausing again only changes the reason and the end.
      *
      * @param forMillis the longest duration; 0 until an operator ends the pause
      */
+    @Entry.Kind("paused")
     public record Paused(String group, String by, String reason, long wallMillis, long forMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Pause pause = new Pause(by, reason, wallMillis, forMillis == 0 ? 0 : wallMillis + forMillis);
@@ -28,7 +32,8 @@ public final class FleetEntries {
     }
 
     /** Automatic action goes on. */
-    public record Resumed(String group, String by, String reason, long wallMillis) implements Entry.AtAnyEpoch {
+    @Entry.Kind("resumed")
+    public record Resumed(String group, String by, String reason, long wallMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             return pauseChanged(state, this, index, null, "resumed", by, reason);
@@ -41,9 +46,10 @@ public final class FleetEntries {
      *
      * @param forMillis the longest duration
      */
+    @Entry.Kind("downtime-started")
     public record DowntimeStarted(
             String group, String member, String by, String reason, long wallMillis, long forMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -64,8 +70,9 @@ public final class FleetEntries {
     }
 
     /** Nobody works on the member any more. */
+    @Entry.Kind("downtime-ended")
     public record DowntimeEnded(String group, String member, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -89,8 +96,9 @@ public final class FleetEntries {
      *
      * @param forMillis the longest duration; 0 until an operator ends the pause
      */
+    @Entry.Kind("site-paused")
     public record SitePaused(String site, String by, String reason, long wallMillis, long forMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Pause pause = new Pause(by, reason, wallMillis, forMillis == 0 ? 0 : wallMillis + forMillis);
@@ -104,7 +112,8 @@ public final class FleetEntries {
     }
 
     /** Automatic action goes on for the groups of a site. */
-    public record SiteResumed(String site, String by, String reason, long wallMillis) implements Entry.AtAnyEpoch {
+    @Entry.Kind("site-resumed")
+    public record SiteResumed(String site, String by, String reason, long wallMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             return state.site(site).pause() == null
@@ -128,9 +137,10 @@ public final class FleetEntries {
      *
      * @param parallel how many groups are on the move at the same time
      */
+    @Entry.Kind("site-evacuated")
     public record SiteEvacuated(
             String site, Evacuation.Act act, int parallel, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Site before = state.site(site);
@@ -167,8 +177,8 @@ public final class FleetEntries {
     }
 
     /** An operator has acknowledged the group's failovers: the next failover needn't wait because of them. */
-    public record FailoversAcknowledged(String group, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+    @Entry.Kind("failovers-acknowledged")
+    public record FailoversAcknowledged(String group, String by, String reason, long wallMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -188,9 +198,10 @@ public final class FleetEntries {
      * @param master the master's name and Raft address, or the address alone if the leader's settings don't name it
      * @param problem the reason why the master stays; empty except with {@link MasterChange#STAYS}
      */
+    @Entry.Kind("master-changed")
     public record MasterChanged(
             String master, MasterChange change, String problem, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             String text = "master " + master + " " + change.words() + (problem.isEmpty() ? "" : " (" + problem + ")")
@@ -208,8 +219,9 @@ public final class FleetEntries {
      * @param text how the hook ended
      * @param details the hook, the entry that it ran for, and its output
      */
+    @Entry.Kind("hook-ran")
     public record HookRan(String name, long epoch, String text, SortedMap<String, String> details, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         /** The detail that holds the index of the log entry that made the hook due. */
         public static final String OF = "of";
 

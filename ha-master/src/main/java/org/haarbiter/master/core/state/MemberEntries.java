@@ -14,12 +14,19 @@ import org.jspecify.annotations.Nullable;
 /** The entries that are written when a group is adopted or forgotten, and when its members come, go and are rebuilt. */
 public final class MemberEntries {
 
+    /** The entries of this file that are an {@link Entry.AtEpoch}. */
+    sealed interface AtEpoch extends Entry.AtEpoch {}
+
+    /** The entries of this file that are an {@link Entry.AtAnyEpoch}. */
+    sealed interface AtAnyEpoch extends Entry.AtAnyEpoch {}
+
     /**
      * A group is adopted: its topology was unambiguous, or an operator named the primary.
      *
      * @param start the primary as it was found
      * @param acceptDataLoss whether an operator accepts that data on other members may be lost
      */
+    @Entry.Kind("group-adopted")
     public record GroupAdopted(
             String group,
             String engine,
@@ -31,7 +38,7 @@ public final class MemberEntries {
             String by,
             String evidence,
             long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         /** Copies the members. */
         public GroupAdopted {
             members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
@@ -83,7 +90,7 @@ public final class MemberEntries {
                             index,
                             this,
                             epoch,
-                            "group-adopted",
+                            SwitchStep.GROUP_ADOPTED.word(),
                             by,
                             "adopted with primary " + start.primary() + " and " + (members.size() - 1) + " replicas"
                                     + (acceptDataLoss ? "; data loss accepted by a person" : ""),
@@ -103,7 +110,8 @@ public final class MemberEntries {
      *
      * @param expected the group and its policy
      */
-    public record GroupExpected(Expected expected) implements Entry.AtAnyEpoch {
+    @Entry.Kind("group-expected")
+    public record GroupExpected(Expected expected) implements AtAnyEpoch {
         @Override
         public String group() {
             return expected.group();
@@ -139,8 +147,9 @@ public final class MemberEntries {
      *
      * @param epoch the adopted group's epoch; 0 for a group that is only expected
      */
+    @Entry.Kind("group-forgotten")
     public record GroupForgotten(String group, long epoch, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -168,8 +177,9 @@ public final class MemberEntries {
     }
 
     /** A new member, or a member that was away, follows the primary from now on and may acknowledge. */
+    @Entry.Kind("member-joined")
     public record MemberJoined(String group, long epoch, Member member, String evidence, long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = steady(state, group, epoch);
@@ -192,8 +202,9 @@ public final class MemberEntries {
     }
 
     /** A replica's server has ended and everything it acknowledged is held by the others: it counts no more. */
+    @Entry.Kind("member-away")
     public record MemberAway(String group, long epoch, String member, String evidence, long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = steady(state, group, epoch);
@@ -218,9 +229,10 @@ public final class MemberEntries {
      *
      * @param floor the position that every later candidate must hold; it contains all that the member can have acknowledged
      */
+    @Entry.Kind("member-removed")
     public record MemberRemoved(
             String group, long epoch, String member, String floor, String by, String reason, long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = steady(state, group, epoch);
@@ -248,6 +260,7 @@ public final class MemberEntries {
      *
      * @param stranger the reported details of a server that never was a member, and becomes one by this entry; null for existing members
      */
+    @Entry.Kind("rebuild-started")
     public record RebuildStarted(
             String group,
             long epoch,
@@ -258,7 +271,7 @@ public final class MemberEntries {
             String reason,
             SortedMap<String, String> evidence,
             long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         /** Copies the evidence. */
         public RebuildStarted {
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
@@ -294,8 +307,9 @@ public final class MemberEntries {
      * An operator has taken a replica out of service. The replica is fenced, and stops counting once it is proved that this loses
      * nothing.
      */
+    @Entry.Kind("member-fenced")
     public record MemberFenced(String group, long epoch, String member, String by, String reason, long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = steady(state, group, epoch);
@@ -317,8 +331,9 @@ public final class MemberEntries {
     }
 
     /** A person lets a member serve again. */
+    @Entry.Kind("member-unfenced")
     public record MemberUnfenced(String group, String member, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);

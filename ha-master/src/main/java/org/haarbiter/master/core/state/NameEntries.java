@@ -13,9 +13,16 @@ import org.jspecify.annotations.Nullable;
 /** The log entries about DNS names, and where the names lead. */
 public final class NameEntries {
 
+    /** The entries of this file that are an {@link Entry.AtEpoch}. */
+    sealed interface AtEpoch extends Entry.AtEpoch {}
+
+    /** The entries of this file that are an {@link Entry.AtAnyEpoch}. */
+    sealed interface AtAnyEpoch extends Entry.AtAnyEpoch {}
+
     /** Every authoritative server was read back with the names of this epoch. */
+    @Entry.Kind("names-published")
     public record NamesPublished(String group, long epoch, SortedMap<String, String> times, long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         /** Copies the times. */
         public NamesPublished {
             times = Collections.unmodifiableSortedMap(new TreeMap<>(times));
@@ -33,7 +40,7 @@ public final class NameEntries {
                             index,
                             this,
                             epoch,
-                            "names-published",
+                            SwitchStep.NAMES_PUBLISHED.word(),
                             "arbiter",
                             "every DNS server shows " + present.primary() + " as primary",
                             times));
@@ -45,9 +52,10 @@ public final class NameEntries {
      *
      * @param name the name of the class, which is also its name in the DNS
      */
+    @Entry.Kind("class-set")
     public record ClassSet(
             String group, String name, TrafficClass trafficClass, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -75,7 +83,8 @@ public final class NameEntries {
     }
 
     /** No DNS server shows the name of a removed class any more: another group may have it. */
-    public record ClassForgotten(String group, String name, long wallMillis) implements Entry.AtAnyEpoch {
+    @Entry.Kind("class-forgotten")
+    public record ClassForgotten(String group, String name, long wallMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -102,7 +111,8 @@ public final class NameEntries {
      *
      * @param changes the new serving members, by group
      */
-    public record ServingChanged(SortedMap<String, Serving> changes, long wallMillis) implements Entry.AtAnyEpoch {
+    @Entry.Kind("serving-changed")
+    public record ServingChanged(SortedMap<String, Serving> changes, long wallMillis) implements AtAnyEpoch {
         /** Copies the changes. */
         public ServingChanged {
             changes = Collections.unmodifiableSortedMap(new TreeMap<>(changes));
@@ -141,8 +151,8 @@ public final class NameEntries {
     }
 
     /** An operator has put records into the zone, or has removed them if they have no values. */
-    public record RecordsSet(RecordsByHand records, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+    @Entry.Kind("records-set")
+    public record RecordsSet(RecordsByHand records, String by, String reason, long wallMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             if (records.problemBeside(state.records()) != null
@@ -168,8 +178,9 @@ public final class NameEntries {
      *
      * @param wanted the group of endpoints; only the parts that an operator can set are read
      */
+    @Entry.Kind("endpoints-set")
     public record EndpointGroupSet(EndpointGroup wanted, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             EndpointGroup before = state.endpoints().get(wanted.name());
@@ -192,8 +203,8 @@ public final class NameEntries {
     }
 
     /** A person has removed a group of endpoints. */
-    public record EndpointGroupRemoved(String name, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+    @Entry.Kind("endpoints-removed")
+    public record EndpointGroupRemoved(String name, String by, String reason, long wallMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             EndpointGroup before = state.endpoints().get(name);
@@ -218,7 +229,8 @@ public final class NameEntries {
      *
      * @param removed by name, the log index of the entry that removed the group; a later removal isn't affected
      */
-    public record EndpointNamesGone(SortedMap<String, Long> removed, long wallMillis) implements Entry.AtAnyEpoch {
+    @Entry.Kind("endpoint-names-gone")
+    public record EndpointNamesGone(SortedMap<String, Long> removed, long wallMillis) implements AtAnyEpoch {
         /** Copies the names. */
         public EndpointNamesGone {
             removed = Collections.unmodifiableSortedMap(new TreeMap<>(removed));
@@ -253,7 +265,8 @@ public final class NameEntries {
      *
      * @param epochs by group, the epoch at which it was forgotten; a group that was forgotten again later isn't affected
      */
-    public record GroupNamesGone(SortedMap<String, Long> epochs, long wallMillis) implements Entry.AtAnyEpoch {
+    @Entry.Kind("group-names-gone")
+    public record GroupNamesGone(SortedMap<String, Long> epochs, long wallMillis) implements AtAnyEpoch {
         /** Copies the epochs. */
         public GroupNamesGone {
             epochs = Collections.unmodifiableSortedMap(new TreeMap<>(epochs));
@@ -290,8 +303,9 @@ public final class NameEntries {
      *
      * @param judgements the judgements, by group of endpoints and endpoint
      */
+    @Entry.Kind("endpoints-judged")
     public record EndpointsJudged(SortedMap<String, OfEndpointGroup> judgements, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         /**
          * The judgements for one group of endpoints.
          *
@@ -349,6 +363,7 @@ public final class NameEntries {
      *
      * @param order the order; null if an earlier order has ended
      */
+    @Entry.Kind("endpoint-ordered")
     public record EndpointOrdered(
             String name,
             String endpoint,
@@ -356,7 +371,7 @@ public final class NameEntries {
             String by,
             String reason,
             long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             EndpointGroup present = state.endpoints().get(name);

@@ -16,9 +16,15 @@ import org.jspecify.annotations.Nullable;
 /** The log entries on the way from one primary to the next, and those about how commits are acknowledged. */
 public final class SwitchEntries {
 
+    /** The entries of this file that are an {@link Entry.AtEpoch}. */
+    sealed interface AtEpoch extends Entry.AtEpoch {}
+
+    /** The entries of this file that are an {@link Entry.AtAnyEpoch}. */
+    sealed interface AtAnyEpoch extends Entry.AtAnyEpoch {}
+
     /** An operator has scheduled a planned switch for later. */
-    public record SwitchoverScheduled(String group, Orders.Scheduled order, long wallMillis)
-            implements Entry.AtAnyEpoch {
+    @Entry.Kind("switchover-scheduled")
+    public record SwitchoverScheduled(String group, Orders.Scheduled order, long wallMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -42,8 +48,9 @@ public final class SwitchEntries {
      *
      * @param atWallMillis the time for which the switch was scheduled; a switch scheduled for another time isn't affected
      */
+    @Entry.Kind("switchover-unscheduled")
     public record SwitchoverUnscheduled(String group, long atWallMillis, String by, String reason, long wallMillis)
-            implements Entry.AtAnyEpoch {
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -65,119 +72,11 @@ public final class SwitchEntries {
     }
 
     /**
-     * The number of acknowledgements that commits wait for has changed. A higher number is in force already; a lower number applies
-     * from this entry on.
-     */
-    public record AcknowledgersChanged(String group, long epoch, int acknowledgers, String evidence, long wallMillis)
-            implements Entry.AtEpoch {
-        @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null) {
-                return state;
-            }
-            return state.with(
-                    present.withAcknowledgers(acknowledgers),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "acknowledgers-changed",
-                            "arbiter",
-                            present.positionKind().acknowledgement(acknowledgers) + " (before: "
-                                    + present.acknowledgers() + ")",
-                            details("evidence", evidence)));
-        }
-    }
-
-    /**
-     * No replica is left to acknowledge, and commits go on without acknowledgement. From here on a failover may lose writes, so no
-     * failover is automatic until the log says again that commits wait.
-     */
-    public record Degraded(String group, long epoch, String evidence, long wallMillis) implements Entry.AtEpoch {
-        @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null) {
-                return state;
-            }
-            return state.with(
-                    present.withAcknowledgers(0),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "degraded",
-                            "arbiter",
-                            present.positionKind().acknowledgersLimit() > 0
-                                    ? "commits go on without acknowledgement, and no switch is automatic until they wait"
-                                            + " again"
-                                    : "writes go on without any replica, and no switch is automatic until one is attached"
-                                            + " again",
-                            details("evidence", evidence)));
-        }
-    }
-
-    /** A person has changed what the group promises. */
-    public record PolicyChanged(String group, long epoch, Policy policy, String by, String reason, long wallMillis)
-            implements Entry.AtEpoch {
-        @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null) {
-                return state;
-            }
-            return state.with(
-                    present.withPolicy(policy),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "policy-changed",
-                            by,
-                            policy.words(present.positionKind()) + " (before: "
-                                    + present.policy().words(present.positionKind()) + "): " + reason,
-                            new TreeMap<>()));
-        }
-    }
-
-    /**
-     * The primary's agent has all these members in its list of peers. It may go on without masters only while all of them grant it
-     * a lease.
-     */
-    public record PeersChanged(String group, long epoch, SortedSet<String> peers, long wallMillis)
-            implements Entry.AtEpoch {
-        /** Copies the peers. */
-        public PeersChanged {
-            peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
-        }
-
-        @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null || present.peers().equals(peers)) {
-                return state;
-            }
-            String names = String.join(", ", peers);
-            return state.with(
-                    present.withPeers(peers),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "peers-changed",
-                            "arbiter",
-                            "without masters, " + present.primary() + " goes on while the agents of " + names
-                                    + " permit it",
-                            details("peers", names)));
-        }
-    }
-
-    /**
      * A person wants a planned switch. The primary writes on under its epoch while the candidate catches up.
      *
      * @param vanguard the replica that goes over to the candidate beforehand; null for none
      */
+    @Entry.Kind("preparation-started")
     public record PreparationStarted(
             String group,
             long epoch,
@@ -186,7 +85,7 @@ public final class SwitchEntries {
             String by,
             String reason,
             long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = steady(state, group, epoch);
@@ -215,7 +114,8 @@ public final class SwitchEntries {
     }
 
     /** A planned switch is given up before the primary was drained. */
-    public record PreparationEnded(String group, long epoch, String cause, long wallMillis) implements Entry.AtEpoch {
+    @Entry.Kind("preparation-ended")
+    public record PreparationEnded(String group, long epoch, String cause, long wallMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -231,8 +131,8 @@ public final class SwitchEntries {
     }
 
     /** A person wants to see that the group survives the death of its primary's server. */
-    public record DrillStarted(String group, long epoch, String by, String reason, long wallMillis)
-            implements Entry.AtEpoch {
+    @Entry.Kind("drill-started")
+    public record DrillStarted(String group, long epoch, String by, String reason, long wallMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -252,7 +152,8 @@ public final class SwitchEntries {
     }
 
     /** A drill has ended without the primary's server being killed. */
-    public record DrillEnded(String group, long epoch, String cause, long wallMillis) implements Entry.AtEpoch {
+    @Entry.Kind("drill-ended")
+    public record DrillEnded(String group, long epoch, String cause, long wallMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -282,6 +183,7 @@ public final class SwitchEntries {
      * @param failovers the number of the group's automatic failovers in a row, this one included; 0 if this switch is no such
      *     failover
      */
+    @Entry.Kind("switch-started")
     public record SwitchStarted(
             String group,
             long baseEpoch,
@@ -295,7 +197,7 @@ public final class SwitchEntries {
             String cause,
             SortedMap<String, String> evidence,
             long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         @Override
         public long epoch() {
             return baseEpoch;
@@ -357,7 +259,7 @@ public final class SwitchEntries {
                     present.withEpoch(baseEpoch + 1, phase)
                             .withStreak(streak)
                             .withSwitches(present.switches().begun(begun)),
-                    event(index, this, baseEpoch + 1, "switch-started", by, cause, details));
+                    event(index, this, baseEpoch + 1, SwitchStep.SWITCH_STARTED.word(), by, cause, details));
         }
     }
 
@@ -371,6 +273,7 @@ public final class SwitchEntries {
      * @param proof why no acknowledged write is lost, or a statement that some may be lost
      * @param evidence the facts that were seen, and {@link #WRITER}
      */
+    @Entry.Kind("candidate-chosen")
     public record CandidateChosen(
             String group,
             long epoch,
@@ -381,7 +284,7 @@ public final class SwitchEntries {
             String proof,
             SortedMap<String, String> evidence,
             long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         /**
          * The evidence key for the candidate's lasting identity. A separate field would be refused by a master of the previous version,
          * which reads the same log during an upgrade.
@@ -433,7 +336,15 @@ public final class SwitchEntries {
             details.put("up_to", upTo);
             details.put("proof", proof);
             return state.with(
-                    next, event(index, this, epoch, "candidate-chosen", "arbiter", candidate + ": " + proof, details));
+                    next,
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            SwitchStep.CANDIDATE_CHOSEN.word(),
+                            "arbiter",
+                            candidate + ": " + proof,
+                            details));
         }
     }
 
@@ -442,8 +353,9 @@ public final class SwitchEntries {
      *
      * @param times durations of the phases as the leader saw them, names ending in {@code _micros}
      */
+    @Entry.Kind("switch-completed")
     public record SwitchCompleted(String group, long epoch, SortedMap<String, String> times, long wallMillis)
-            implements Entry.AtEpoch {
+            implements AtEpoch {
         /** Copies the times. */
         public SwitchCompleted {
             times = Collections.unmodifiableSortedMap(new TreeMap<>(times));
@@ -460,12 +372,13 @@ public final class SwitchEntries {
                     present.withPhase(new Phase.Steady())
                             .openedBy(present.primary())
                             .withSwitches(present.switches().ended(new Switches.End(index, true, sentence))),
-                    event(index, this, epoch, "switch-completed", "arbiter", sentence, times));
+                    event(index, this, epoch, SwitchStep.SWITCH_COMPLETED.word(), "arbiter", sentence, times));
         }
     }
 
     /** A planned switch is given up; the primary opens again, under the new epoch. */
-    public record SwitchAbandoned(String group, long epoch, String cause, long wallMillis) implements Entry.AtEpoch {
+    @Entry.Kind("switch-abandoned")
+    public record SwitchAbandoned(String group, long epoch, String cause, long wallMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = state.group(group);
@@ -476,7 +389,14 @@ public final class SwitchEntries {
             return state.with(
                     present.withPhase(new Phase.Promoting(""))
                             .withSwitches(present.switches().ended(new Switches.End(index, false, sentence))),
-                    event(index, this, epoch, "switch-abandoned", "arbiter", sentence, new TreeMap<>()));
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            SwitchStep.SWITCH_ABANDONED.word(),
+                            "arbiter",
+                            sentence,
+                            new TreeMap<>()));
         }
     }
 
