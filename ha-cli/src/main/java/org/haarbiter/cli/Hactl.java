@@ -71,6 +71,7 @@ public final class Hactl implements Runnable {
             UnfenceCommand.class,
             RebuildCommand.class,
             AckCommand.class,
+            NoteCommand.class,
             PauseCommand.class,
             ResumeCommand.class,
             DowntimeCommand.class,

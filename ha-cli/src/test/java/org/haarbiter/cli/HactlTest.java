@@ -669,6 +669,14 @@ class HactlTest {
     }
 
     @Test
+    void aNoteStandsInTheSwitchLog() {
+        assertThat(hactl("note", "orders", "--switch", "7", REASON).err())
+                .contains("group 'orders' has no switch 7 (must be 1 to 1)");
+        assertThat(hactl("note", "orders", REASON).out()).contains("noted at switch 1 of group 'orders'");
+        assertThat(hactl("log", "orders").out()).containsPattern("note +planned work");
+    }
+
+    @Test
     void aGroupsPriorityIsSetWithinItsRange() {
         assertThat(hactl("group", "set", "orders", REASON).err()).contains("nothing to change: give --durability");
         Result set = hactl("group", "set", "orders", "--priority", "1", REASON);

@@ -73,6 +73,13 @@ public sealed interface Act {
     record Ack(String group, String by, String reason) implements Act {}
 
     /**
+     * Write the reason into the switch log, and change nothing.
+     *
+     * @param epoch the switch that the note is about; 0 for the newest
+     */
+    record Note(String group, long epoch, String by, String reason) implements Act {}
+
+    /**
      * Stop everything automatic: for a group, a data centre, or the whole fleet where neither is given.
      *
      * @param forMillis the longest duration of the pause; 0 until somebody ends it

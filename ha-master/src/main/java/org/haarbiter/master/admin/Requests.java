@@ -68,6 +68,8 @@ public final class Requests {
             return new Command.Rebuild(a.group(), a.member(), a.donor(), by, reason);
         } else if (act instanceof Act.Ack a) {
             return new Command.Acknowledge(a.group(), by, reason);
+        } else if (act instanceof Act.Note a) {
+            return new Command.Note(a.group(), a.epoch(), by, reason);
         } else if (act instanceof Act.Pause a) {
             return a.site() == null
                     ? new Command.Pause(orEmpty(a.group()), by, reason, a.forMillis())

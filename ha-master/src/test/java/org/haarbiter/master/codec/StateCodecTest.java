@@ -211,7 +211,8 @@ class StateCodecTest {
                         members,
                         "me",
                         "new hosts",
-                        16));
+                        16),
+                new FleetEntries.Noted("g", 1, "me", "ticket 4711", 17));
     }
 
     @Test

@@ -11,6 +11,7 @@ import org.haarbiter.master.core.state.Drills;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Evacuation;
+import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.RecordsByHand;
@@ -365,6 +366,24 @@ public sealed interface Command {
         @Override
         public Outcome judge(View view, Group group) {
             return Commands.acknowledge(view, group, this);
+        }
+    }
+
+    /**
+     * Write the reason into the switch log.
+     *
+     * @param epoch the switch that the note is about; 0 for the newest
+     */
+    record Note(String group, long epoch, String by, String reason) implements OfGroup {
+        @Override
+        public Outcome judge(View view, Group group) {
+            long about = epoch == 0 ? group.epoch() : epoch;
+            return about < 1 || about > group.epoch()
+                    ? Outcome.refused("group '" + group.name() + "' has no switch " + about + " (must be 1 to "
+                            + group.epoch() + ")")
+                    : Outcome.accepted(
+                            new FleetEntries.Noted(group.name(), about, by, reason, view.wallMillis()),
+                            "noted at switch " + about + " of group '" + group.name() + "'");
         }
     }
 

@@ -192,6 +192,19 @@ public final class FleetEntries {
     }
 
     /**
+     * An operator has written a note into the switch log.
+     *
+     * @param epoch the switch that the note is about
+     */
+    @Entry.Kind("note")
+    public record Noted(String group, long epoch, String by, String text, long wallMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            return state.withEvent(event(index, this, epoch, "note", by, text, new TreeMap<>()));
+        }
+    }
+
+    /**
      * An operator has changed which masters vote. The membership itself is the Raft log's own matter; this entry records who asked, and
      * why.
      *
