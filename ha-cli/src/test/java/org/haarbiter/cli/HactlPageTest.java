@@ -93,10 +93,11 @@ class HactlPageTest {
             docs.forEach(pages::add);
         }
         List<String> wrong = new ArrayList<>();
+        CommandSpec root = root();
         for (Path page : pages) {
             for (MatchResult named :
                     NAMED.matcher(Files.readString(page)).results().toList()) {
-                CommandLine command = root().subcommands().get(named.group(1));
+                CommandLine command = root.subcommands().get(named.group(1));
                 String next = named.group(2);
                 boolean known = command != null
                         && (next == null

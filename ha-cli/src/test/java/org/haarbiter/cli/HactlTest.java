@@ -673,7 +673,7 @@ class HactlTest {
         assertThat(hactl("note", "orders", "--switch", "7", REASON).err())
                 .contains("group 'orders' has no switch 7 (must be 1 to 1)");
         assertThat(hactl("note", "orders", REASON).out()).contains("noted at switch 1 of group 'orders'");
-        assertThat(hactl("log", "orders").out()).containsPattern("note +planned work");
+        assertThat(hactl("log", "orders", "--switch", "1").out()).containsPattern("note +planned work");
     }
 
     @Test

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.haarbiter.admin.EventView;
 import org.haarbiter.admin.LogView;
@@ -24,6 +25,9 @@ final class SwitchLog {
 
     /** The maximum size of an answer's events, in characters. An answer is written as a whole, and a master's heap is small. */
     private static final int LONGEST = 1_000_000;
+
+    /** The lines that are shown with the switch of their epoch, though they are no steps of it. */
+    private static final Set<String> OF_A_SWITCH = Set.of("hook-ended", "note");
 
     private record Key(String group, long epoch) {}
 
@@ -60,7 +64,7 @@ final class SwitchLog {
         }
         others.removeIf(event -> {
             List<AuditEvent> ofSwitch =
-                    event.kind().equals("hook-ended") ? steps.get(new Key(event.group(), event.epoch())) : null;
+                    OF_A_SWITCH.contains(event.kind()) ? steps.get(new Key(event.group(), event.epoch())) : null;
             return ofSwitch != null && ofSwitch.add(event);
         });
         steps.values().removeIf(events -> events.get(0).wallMillis() < query.sinceWallMillis());

@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** The log entries on the way from one primary to the next, and those about how commits are acknowledged. */
+/** The log entries on the way from one primary to the next. */
 public final class SwitchEntries {
 
     /** The entries of this file that are an {@link Entry.AtEpoch}. */
