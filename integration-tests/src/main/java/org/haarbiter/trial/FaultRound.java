@@ -121,7 +121,7 @@ final class FaultRound {
                     writes.lostMillis(),
                     writes.twoWritersMillis(),
                     reads.back(),
-                    reads,
+                    reads.all(),
                     reads.stalestMillis(),
                     roles,
                     arbiter);

@@ -10,6 +10,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
 import org.haarbiter.agent.engine.mysql.MysqlSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;
+import org.haarbiter.settings.Credentials;
 import org.haarbiter.settings.SettingsException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -80,8 +81,7 @@ class AgentSettingsTest {
                 """);
         assertThat(settings.socket()).hasToString("/run/redis/redis-server.sock");
         assertThat(settings.dataDirectory()).hasToString("/var/lib/redis");
-        assertThat(settings.replication().user()).isEqualTo("repl");
-        assertThat(settings.replication().password()).isEqualTo("secret");
+        assertThat(settings.replication()).isEqualTo(new Credentials("repl", "secret"));
         assertThat(settings.limits().diskMillis()).isEqualTo(4_000);
         assertThat(settings.tls()).isNotNull();
     }
