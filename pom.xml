@@ -25,6 +25,9 @@
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <!-- Tests on real servers (*IT): scripts/test.sh brings the servers and runs them. -->
     <skipITs>true</skipITs>
+    <!-- Of Error Prone's checks only NullAway: the others take three times as long as the compiler. The profile 'thorough' has all. -->
+    <errorprone.checks>-XepDisableAllChecks</errorprone.checks>
+    <seeds>200</seeds>
     <netty.version>4.2.21.Final</netty.version>
     <protobuf.version>4.36.1</protobuf.version>
     <jackson.version>2.22.4</jackson.version>
@@ -214,7 +217,7 @@
               <!-- Otherwise each concatenation is linked when it first runs, which a start of hactl feels. -->
               <arg>-XDstringConcat=inline</arg>
               <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -Xep:NonApiType:OFF -Xep:FutureReturnValueIgnored:OFF -XepOpt:NullAway:OnlyNullMarked=true</arg>
+              <arg>-Xplugin:ErrorProne ${errorprone.checks} -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
             </compilerArgs>
             <annotationProcessorPaths>
               <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
@@ -231,7 +234,7 @@
             <trimStackTrace>false</trimStackTrace>
             <!-- Half of the classes mostly wait. -->
             <forkCount>2</forkCount>
-            <argLine>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dfork=${surefire.forkNumber}</argLine>
+            <argLine>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dfork=${surefire.forkNumber} -Dseeds=${seeds}</argLine>
           </configuration>
         </plugin>
         <plugin>
@@ -387,6 +390,14 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- As CI checks: scripts/test.sh uses it. -->
+      <id>thorough</id>
+      <properties>
+        <errorprone.checks>-Xep:NonApiType:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.checks>
+        <seeds>2000</seeds>
+      </properties>
+    </profile>
     <profile>
       <!-- Changes the cores, one operator or call at a time, and sees whether a test notices; docs/development.md. -->
       <id>mutation</id>

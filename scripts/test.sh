@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every test: unit tests, scenarios, simulation, and the tests on real servers, which it installs. About half an hour
+# Runs every test: unit tests, scenarios, simulation, and the tests on real servers, which it installs. Up to an hour
 # on two cores. Can be run again; what it starts, it stops.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
@@ -25,7 +25,7 @@ if [ "$(nproc)" -ge 4 ] && [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/d
   # Tests on real servers mostly wait: two classes at once, each in a network of its own. On two cores they delay each other so much that healthy servers look dead.
   at_once=(-Dit.forks=2 "-Dit.java=$home/integration-tests/src/test/apart/bin/java")
 fi
-mvn -B -ntp -Ppackages -DskipITs=false "${at_once[@]}" verify || die "tests failed: the first [ERROR] lines above name them"
+mvn -B -ntp -Ppackages,thorough -DskipITs=false "${at_once[@]}" verify || die "tests failed: the first [ERROR] lines above name them"
 say "looking for passwords in what the tests have written"
 run_java org.haarbiter.trial.Secrets "$home"/*/target/*-reports || die "a password stands in the reports of the tests"
 if command -v docker >/dev/null && docker info >/dev/null 2>&1; then

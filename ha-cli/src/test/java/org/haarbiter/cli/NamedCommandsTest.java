@@ -32,6 +32,9 @@ class NamedCommandsTest {
     /** What belongs to a sentence that goes on behind a command. */
     private static final Pattern SENTENCE = Pattern.compile("^(?:[a-z]+|[A-Z_]+|1)$");
 
+    /** Reading all commands takes longer than parsing a hundred lines. */
+    private static final CommandLine HACTL = hactl();
+
     private static final Pattern LITERAL = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*)\"");
 
     @Test
@@ -110,8 +113,8 @@ class NamedCommandsTest {
 
     private static boolean accepted(List<String> words) {
         try {
-            CommandLine.ParseResult parsed = hactl().parseArgs(
-                            words.stream().map(w -> w.replace("'", "")).toArray(String[]::new));
+            CommandLine.ParseResult parsed =
+                    HACTL.parseArgs(words.stream().map(w -> w.replace("'", "")).toArray(String[]::new));
             while (parsed.hasSubcommand()) {
                 parsed = parsed.subcommand();
             }

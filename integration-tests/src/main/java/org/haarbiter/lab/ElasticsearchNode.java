@@ -43,6 +43,8 @@ public final class ElasticsearchNode implements AutoCloseable {
     private static final String JVM_OPTIONS = """
             -XX:+UseSerialGC
             -XX:TieredStopAtLevel=1
+            -XX:+UnlockDiagnosticVMOptions
+            -XX:-BytecodeVerificationRemote
             -XX:-AlwaysPreTouch
             -Djava.io.tmpdir=${ES_TMPDIR}
             -Xms256m

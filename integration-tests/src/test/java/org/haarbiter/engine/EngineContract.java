@@ -461,6 +461,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         long deadline = System.nanoTime() + Seat.LIMIT.toNanos();
         while (!seat.rows().contains(id)) {
             assertThat(System.nanoTime()).isLessThan(deadline);
+            TimeUnit.MILLISECONDS.sleep(2);
         }
     }
 
