@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
 import java.io.Writer;
-import java.lang.reflect.RecordComponent;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,10 +19,12 @@ import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.EndpointGroupView;
 import org.haarbiter.admin.EndpointsView;
 import org.haarbiter.admin.GroupView;
+import org.haarbiter.admin.Inline;
 import org.haarbiter.admin.LogView;
 import org.haarbiter.admin.MastersView;
 import org.haarbiter.admin.PlanView;
@@ -242,11 +243,15 @@ class HactlPageTest {
         answers.forEach(
                 (command, type) -> text.append(command.startsWith("hactl") ? "| `" + command + "`" : "| " + command)
                         .append(" | ")
-                        .append(Arrays.stream(type.getRecordComponents())
-                                .map(RecordComponent::getName)
-                                .map(name -> "`" + name + "`")
-                                .collect(Collectors.joining(", ")))
+                        .append(fields(type).map(name -> "`" + name + "`").collect(Collectors.joining(", ")))
                         .append(" |\n"));
         return text.toString();
+    }
+
+    private static Stream<String> fields(Class<?> type) {
+        return Arrays.stream(type.getRecordComponents())
+                .flatMap(part -> Inline.class.isAssignableFrom(part.getType())
+                        ? fields(part.getType())
+                        : Stream.of(part.getName()));
     }
 }

@@ -43,7 +43,8 @@ final class DnsTrialServer implements Callable<Integer> {
                 1,
                 "trial",
                 new TreeMap<>(Map.of(DnsTrialZone.ZONE, DnsServerSettings.Zone.closed())),
-                new TreeMap<>(), // No response of the trial is held back, yet each is counted.
+                new TreeMap<>(),
+                // No response of the trial is held back, yet each is counted.
                 new DnsServerSettings.RateLimit(1_000_000, 2, List.of()),
                 new DnsServerSettings.TcpLimits(1_000, 1_000, 10_000),
                 "",

@@ -339,7 +339,8 @@ final class Looks implements Question<Attached> {
                         0),
                 acknowledging,
                 problems,
-                false, // 0 is never.
+                false,
+                // 0 is never.
                 info.role().priority() > 0 && (unsaved || upkeep.lastChoice() || failed > 0)
                         ? Observation.LAST_PRIORITY
                         : info.role().priority(),
