@@ -38,6 +38,12 @@ durability: lossless                # lossless | bounded | available; of groups 
 #   veto: true                      # a planned switch isn't made where 'before' fails
 #   failover-wait-millis: 0         # the longest that a failover waits for 'before', at most 1000; 0: not at all
 
+# console:                          # what every master serves to browsers (docs/console.md)
+#   address: https://arbiter.db.example:7301      # one name for all masters; links are copied with it
+#   links:                          # shown where their placeholders fit
+#     Grafana: https://grafana.example/d/ha-arbiter?var-group={group}
+#     Machine: https://inventory.example/hosts/{member}
+
 timing:
   profile: normal                   # fast (one LAN, processors to spare) | normal | wide (between regions); the same on agents and masters
 

@@ -19,7 +19,7 @@ final class FenceCommand extends ActCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        send(client, new Act.Fence(group, member, user(), why()));
+        send(client, new Act.Fence(group, member, 0, user(), why()));
         return ExitCode.OK;
     }
 }

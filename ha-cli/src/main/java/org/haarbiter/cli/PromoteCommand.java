@@ -35,7 +35,7 @@ final class PromoteCommand extends SwitchCommand {
         return perform(
                 client,
                 member,
-                new Act.Promote(group(), member, acceptDataLoss, user(), why()),
+                new Act.Promote(group(), member, acceptDataLoss, 0, user(), why()),
                 (before, primary) -> primary.equals(member));
     }
 }

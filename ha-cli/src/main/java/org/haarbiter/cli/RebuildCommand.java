@@ -58,7 +58,7 @@ final class RebuildCommand extends ActCommand {
         if (!yes) {
             confirm("All data of " + member + " is replaced by a copy.", member);
         }
-        send(client, new Act.Rebuild(group, member, donor, user(), why()));
+        send(client, new Act.Rebuild(group, member, donor, 0, user(), why()));
         return wait ? follow(client) : ExitCode.OK;
     }
 

@@ -13,6 +13,7 @@ import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.haarbiter.admin.Act;
 import org.haarbiter.admin.Acts;
 import org.haarbiter.admin.CommandResult;
@@ -35,6 +36,7 @@ import org.haarbiter.master.admin.Access;
 import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
 import org.haarbiter.master.admin.AdminServer;
+import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.MasterFacts;
 import org.haarbiter.master.admin.Requests;
 import org.haarbiter.master.admin.SiteReading;
@@ -204,7 +206,12 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
         this.access = access;
         arbiter.leaderStarted(7, System.nanoTime());
         http = new AdminServer(
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), this, new CollectorRegistry(), tls, access);
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                this,
+                new CollectorRegistry(),
+                tls,
+                access,
+                ConsoleSettings.USUAL);
     }
 
     /** A group of three: db-1 is open, db-2 and db-3 follow it. */
@@ -331,7 +338,8 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                             List.of(new ServerReading(
                                     "127.0.0.53:53",
                                     served ? ServerReading.State.MATCHES : ServerReading.State.UNREACHABLE,
-                                    dnsProblem))));
+                                    dnsProblem)),
+                            System.currentTimeMillis()));
             problems.put(group.name(), reading.sentences());
         }
         String leader = leads ? "m1" : "";
@@ -352,10 +360,9 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                                 "127.0.0.3:7300",
                                 "unreachable",
                                 "connection refused")),
-                "db.test",
-                "a test",
-                new TreeMap<>(),
-                names,
+                new MastersView.Dates(0, 0),
+                new MasterFacts.Zone("db.test", "a test", new TreeMap<>(), names::get),
+                group -> null,
                 problems,
                 List.of());
     }
@@ -412,13 +419,30 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
     }
 
     @Override
+    public CompletableFuture<CommandResult> judge(Act act) {
+        return answer(
+                false,
+                () -> Views.judged(
+                        arbiter.judge(Requests.command(act), System.nanoTime(), System.currentTimeMillis())));
+    }
+
+    @Override
     public CompletableFuture<SiteView> site(String name, boolean local) {
-        return answer(local, () -> SiteReading.of(arbiter, name, System.nanoTime(), System.currentTimeMillis()));
+        return answer(local, () -> {
+            SiteReading.checkKnown(state, name);
+            return SiteReading.view(
+                    state,
+                    name,
+                    state.groups().keySet().stream()
+                            .flatMap(group -> Stream.ofNullable(SiteReading.move(
+                                    arbiter, name, group, System.nanoTime(), System.currentTimeMillis())))
+                            .toList());
+        });
     }
 
     @Override
     public CompletableFuture<DnsView> dns(@Nullable String group, boolean readNow, boolean local) {
-        return answer(local, () -> Views.dns(arbiter, facts(), group));
+        return answer(local, () -> Views.dns(Views.stateWithNames(arbiter, group), facts(), group));
     }
 
     @Override

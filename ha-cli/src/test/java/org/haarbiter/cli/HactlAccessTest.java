@@ -294,7 +294,7 @@ class HactlAccessTest {
                 .isEqualTo(401);
         HttpResponse<String> session =
                 ask(browser, "POST", "/v1/session", "{\"token\":\"" + TOKEN + "\"}", "X-HA-Arbiter", "1");
-        assertThat(session.body()).isEqualTo("{\"name\":\"ci\",\"role\":\"operator\"}");
+        assertThat(session.body()).startsWith("{\"name\":\"ci\",\"role\":\"operator\",");
         String cookie = session.headers().firstValue("Set-Cookie").orElse("");
         assertThat(cookie).startsWith("__Host-ha=").contains("; Path=/; HttpOnly; Secure; SameSite=Strict");
         assertThat(ask(browser, "GET", "/v1/me", "", "Cookie", cookie.split(";", 2)[0])
@@ -308,7 +308,7 @@ class HactlAccessTest {
         String[] asAdmin = {"X-HA-For", "admin boss"};
         assertThat(ask(Tls.load(master).clientContext(), "GET", "/v1/me", "", asAdmin)
                         .body())
-                .isEqualTo("{\"name\":\"boss\",\"role\":\"admin\"}");
+                .startsWith("{\"name\":\"boss\",\"role\":\"admin\",");
         for (TlsSettings other : List.of(wendy, agent)) {
             assertThat(ask(Tls.load(other).clientContext(), "GET", "/v1/me", "", asAdmin)
                             .statusCode())

@@ -1056,7 +1056,7 @@ class HactlTest {
         assertThat(send("GET", "/console/", "", "If-None-Match", tag).statusCode())
                 .isEqualTo(304);
         assertThat(send("POST", "/console/", "").statusCode()).isEqualTo(405);
-        assertThat(send("GET", "/v1/me", "").body()).isEqualTo("{\"name\":\"\",\"role\":\"admin\"}");
+        assertThat(send("GET", "/v1/me", "").body()).startsWith("{\"name\":\"\",\"role\":\"admin\",");
     }
 
     @Test

@@ -20,8 +20,10 @@ public sealed interface Act {
      * Make a member the primary.
      *
      * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
      */
-    record Promote(String group, String member, boolean acceptDataLoss, String by, String reason) implements Act {}
+    record Promote(String group, String member, boolean acceptDataLoss, long onEpoch, String by, String reason)
+            implements Act {}
 
     /**
      * Move the primary of a healthy group.
@@ -56,8 +58,12 @@ public sealed interface Act {
     /** Prove that the group can switch, by killing the primary's server. */
     record DrillKill(String group, String by, String reason) implements Act {}
 
-    /** Take a replica out of service. */
-    record Fence(String group, String member, String by, String reason) implements Act {}
+    /**
+     * Take a replica out of service.
+     *
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record Fence(String group, String member, long onEpoch, String by, String reason) implements Act {}
 
     /** Put a fenced replica back into service. */
     record Unfence(String group, String member, String by, String reason) implements Act {}
@@ -66,8 +72,10 @@ public sealed interface Act {
      * Replace a member's data by a copy.
      *
      * @param donor the member to copy from; null for the best
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
      */
-    record Rebuild(String group, String member, @Nullable String donor, String by, String reason) implements Act {}
+    record Rebuild(String group, String member, @Nullable String donor, long onEpoch, String by, String reason)
+            implements Act {}
 
     /** Acknowledge the failovers of a group. */
     record Ack(String group, String by, String reason) implements Act {}

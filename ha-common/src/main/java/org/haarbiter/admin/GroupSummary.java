@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param awaited while the group isn't adopted: addresses of servers that an operator announced and that no agent speaks for yet
  * @param problems sentences, the worst first, each with what to do
  * @param scheduled the planned switch that is to come; null for none
+ * @param terms what operators have set for the group
+ * @param proved the newest switch of the last year by which another member took over; null if there was none
  */
 public record GroupSummary(
         String name,
@@ -28,7 +30,9 @@ public record GroupSummary(
         String names,
         List<String> awaited,
         List<String> problems,
-        @Nullable ScheduledView scheduled) {
+        @Nullable ScheduledView scheduled,
+        @JsonUnwrapped Terms terms,
+        WhyView.@Nullable Proof proved) {
     /** Copies the lists. */
     public GroupSummary {
         awaited = List.copyOf(awaited);
@@ -50,8 +54,23 @@ public record GroupSummary(
      * @param members the number of members that are known, or were announced
      * @param healthyMembers the number of members that are heard, run, and do what their role asks
      * @param maxLagMillis the largest lag among the replicas; -1 where unknown
+     * @param silentSites the data centres in which the group has members, and none of them is heard
      */
-    public record Health(int members, int healthyMembers, long maxLagMillis) implements Inline {}
+    public record Health(int members, int healthyMembers, long maxLagMillis, List<String> silentSites)
+            implements Inline {
+        /** Copies the sites. */
+        public Health {
+            silentSites = List.copyOf(silentSites);
+        }
+    }
+
+    /**
+     * What operators have set for a group. The words are those of {@link PolicyChange}, and empty while the group isn't adopted.
+     *
+     * @param priority 1 is switched before all others, 9 after them; 0 while the group isn't adopted
+     * @param paused true if the group, its primary's site, or the fleet is paused
+     */
+    public record Terms(int priority, String durability, String drills, boolean paused) implements Inline {}
 
     /** See {@link Writer#primary}. */
     public String primary() {

@@ -1,5 +1,6 @@
 package org.haarbiter.admin;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
 
 /**
@@ -11,6 +12,7 @@ import java.util.List;
  * @param term the Raft term
  * @param appliedIndex how far the answering master has applied the log
  * @param masters every voting member
+ * @param dates of the answering master
  * @param problems sentences, each with what to do
  */
 public record MastersView(
@@ -20,10 +22,19 @@ public record MastersView(
         long term,
         long appliedIndex,
         List<MasterView> masters,
+        @JsonUnwrapped Dates dates,
         List<String> problems) {
     /** Copies the lists. */
     public MastersView {
         masters = List.copyOf(masters);
         problems = List.copyOf(problems);
     }
+
+    /**
+     * The dates of one master, by its wall clock.
+     *
+     * @param leadsSinceWallMillis since when the master leads; 0 if it doesn't
+     * @param certificateUntilWallMillis when its certificate ends; 0 without TLS
+     */
+    public record Dates(long leadsSinceWallMillis, long certificateUntilWallMillis) implements Inline {}
 }

@@ -1,9 +1,29 @@
 package org.haarbiter.admin;
 
+import java.util.Collections;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
 /**
- * The caller's identity. {@code GET /v1/me}.
+ * The caller's identity, and what a console needs to know of its master. {@code GET /v1/me}.
  *
  * @param name the name that a certificate or a token proves; empty if no proof is required
  * @param role {@code viewer}, {@code operator} or {@code admin}
+ * @param needs for each act that the caller may not give, the role that it needs
+ * @param session true if the caller is known by the console's cookie
+ * @param address the console's address for links, without a path; empty if the settings have none
+ * @param links the addresses of other tools by their titles, with {@code {group}}, {@code {member}} or {@code {site}} in them
  */
-public record MeView(String name, String role) {}
+public record MeView(
+        String name,
+        String role,
+        SortedMap<String, String> needs,
+        boolean session,
+        String address,
+        SortedMap<String, String> links) {
+    /** Copies the maps. */
+    public MeView {
+        needs = Collections.unmodifiableSortedMap(new TreeMap<>(needs));
+        links = Collections.unmodifiableSortedMap(new TreeMap<>(links));
+    }
+}

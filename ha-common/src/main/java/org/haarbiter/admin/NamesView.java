@@ -49,8 +49,10 @@ public record NamesView(
      * @param state {@code matches}, {@code differs} or {@code unreachable}
      * @param detail what differs, or why it couldn't be asked; empty where it matches
      * @param differences name by name, where it differs
+     * @param readWallMillis when the server was asked
      */
-    public record Server(String server, String state, String detail, List<Difference> differences) {
+    public record Server(
+            String server, String state, String detail, List<Difference> differences, long readWallMillis) {
         /** Copies the list. */
         public Server {
             differences = List.copyOf(differences);

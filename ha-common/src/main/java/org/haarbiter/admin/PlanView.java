@@ -53,10 +53,18 @@ public record PlanView(
      * @param able whether the member could take over now
      * @param electable whether the member may be chosen automatically; other members must be named
      * @param lacks how much the member lacks of what the primary was heard to have, in the group's unit; -1 where that isn't known
+     * @param unit what {@code lacks} counts: {@code transactions} or {@code bytes}
      * @param refusal why the member can't take over; empty if it can
      */
     public record Candidate(
-            String member, String site, String address, boolean able, boolean electable, long lacks, String refusal) {}
+            String member,
+            String site,
+            String address,
+            boolean able,
+            boolean electable,
+            long lacks,
+            String unit,
+            String refusal) {}
 
     /** Where a name leads before and after. */
     public record NameChange(String name, List<String> before, List<String> after) {

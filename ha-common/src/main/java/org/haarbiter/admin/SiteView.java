@@ -37,7 +37,9 @@ public record SiteView(
      * @param primary the member that takes writes, or is to
      * @param state {@code here}, {@code moving} or {@code left}
      * @param to the member that would take over if the group left, or came back, now; empty if no member could
+     * @param toSite that member's data centre
      * @param problem why no member could take over; empty if one could
      */
-    public record GroupMove(String group, int priority, String primary, String state, String to, String problem) {}
+    public record GroupMove(
+            String group, int priority, String primary, String state, String to, String toSite, String problem) {}
 }

@@ -50,8 +50,9 @@ public record SwitchView(
      * @param trigger what set the switch off, e.g. {@code PRIMARY_DEAD}; empty for an adoption
      * @param by the rule or the operator
      * @param cause the cause, as a sentence
+     * @param site the old primary's data centre; empty if the group no longer has that member
      */
-    public record Origin(String trigger, String by, String cause) implements Inline {}
+    public record Origin(String trigger, String by, String cause, String site) implements Inline {}
 
     /**
      * What was kept of the data.
@@ -68,12 +69,24 @@ public record SwitchView(
      * @param startedWallMillis when the switch's first entry was proposed
      * @param durationMillis the time from the first entry until the entry saying that the new primary takes writes; -1 before that
      * @param phasesMillis durations as the leader measured them, by name, in ms with fractions
+     * @param timeline the measured phases in their order; empty if no leader has measured any
      */
-    public record Times(long startedWallMillis, long durationMillis, SortedMap<String, Double> phasesMillis)
+    public record Times(
+            long startedWallMillis, long durationMillis, SortedMap<String, Double> phasesMillis, List<Span> timeline)
             implements Inline {
         /** Copies the phases. */
         public Times {
             phasesMillis = Collections.unmodifiableSortedMap(new TreeMap<>(phasesMillis));
+            timeline = List.copyOf(timeline);
         }
     }
+
+    /**
+     * One phase of a switch in time.
+     *
+     * @param name as in {@link Times#phasesMillis}
+     * @param fromMillis when the phase began, in ms since the first evidence
+     * @param toMillis when it ended
+     */
+    public record Span(String name, double fromMillis, double toMillis) {}
 }

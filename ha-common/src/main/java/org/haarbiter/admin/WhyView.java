@@ -43,9 +43,22 @@ public record WhyView(
      * @param kind as in {@link SwitchView}
      * @param wallMillis when the switch began
      * @param durationMillis the time until the new primary took writes
+     * @param drill true if a drill set the switch off
      */
     public record Proof(
-            long epoch, String kind, String from, String to, String by, long wallMillis, long durationMillis) {}
+            long epoch,
+            String kind,
+            String from,
+            String to,
+            String by,
+            long wallMillis,
+            long durationMillis,
+            boolean drill) {
+        /** The same proof, given by a drill. */
+        public Proof byDrill() {
+            return new Proof(epoch, kind, from, to, by, wallMillis, durationMillis, true);
+        }
+    }
 
     /**
      * One rule's verdict.

@@ -39,7 +39,7 @@ class ActsTest {
     void whatSaysNothingMayBeSaidOfAnyAct() throws JsonProcessingException {
         assertThat(Acts.read(json("{'action':'fence','group':'shop','member':'b','acceptDataLoss':false,'donor':'',"
                         + "'by':'me','reason':'work','forMillis':0,'onEpoch':0,'atWallMillis':0}")))
-                .isEqualTo(new Act.Fence("shop", "b", "me", "work"));
+                .isEqualTo(new Act.Fence("shop", "b", 0, "me", "work"));
     }
 
     @Test

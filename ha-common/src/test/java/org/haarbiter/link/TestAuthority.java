@@ -36,7 +36,7 @@ public final class TestAuthority {
         return new CertificateBuilder()
                 .subject(subject)
                 .notBefore(now.minusSeconds(1))
-                .notAfter(now.plus(VALID));
+                .notAfter(now.plus(Duration.ofDays(365)));
     }
 
     /** As {@code openssl x509 -serial} writes it, for a file of refused certificates. */

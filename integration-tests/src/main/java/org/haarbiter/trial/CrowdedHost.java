@@ -334,7 +334,7 @@ final class CrowdedHost implements AutoCloseable {
             GroupView view = arena.api().group(group.name);
             for (MemberView member : view == null ? List.<MemberView>of() : view.members()) {
                 if (view != null && mustBeRebuilt(member) && rebuilt.add(member.name() + "@" + view.epoch())) {
-                    arena.api().command(new Act.Rebuild(group.name, member.name(), null, "bench", "it has parted"));
+                    arena.api().command(new Act.Rebuild(group.name, member.name(), null, 0, "bench", "it has parted"));
                 }
             }
         }

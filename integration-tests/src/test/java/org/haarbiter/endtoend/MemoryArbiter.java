@@ -22,6 +22,7 @@ import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
+import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.Blocking;
 import org.haarbiter.master.core.hearing.Policies;
@@ -120,7 +121,8 @@ final class MemoryArbiter implements AutoCloseable {
                         tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
                         authority != null,
                         null),
-                hooks);
+                hooks,
+                ConsoleSettings.USUAL);
         CollectorRegistry registry = new CollectorRegistry();
         registries.put(name, registry);
         MasterNode node = new MasterNode(settings, dns, registry, Supervisor.none(), (sentence, cause) -> {

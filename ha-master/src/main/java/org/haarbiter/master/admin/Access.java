@@ -71,7 +71,7 @@ public final class Access {
             throw new AdminException(
                     Kind.FORBIDDEN,
                     "the request is for host '" + name
-                            + "' (must be an address, localhost, or a host of 'masters'; or set 'tls' and 'access')");
+                            + "' (must be an address, localhost, or a host of 'masters' or of 'console.address'; or set 'tls' and 'access')");
         }
     }
 

@@ -79,6 +79,9 @@ public interface AdminBackend {
      */
     CompletableFuture<CommandResult> command(Act act);
 
+    /** The answer that an act would get now. Nothing changes. Fails as a bad request for acts that the decision thread doesn't judge. */
+    CompletableFuture<CommandResult> judge(Act act);
+
     /** Whether this master leads, as far as it knows. Returns at once. */
     boolean leading();
 

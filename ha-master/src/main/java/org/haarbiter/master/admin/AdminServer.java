@@ -33,7 +33,10 @@ import org.haarbiter.admin.Act;
 import org.haarbiter.admin.Acts;
 import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.ErrorView;
+import org.haarbiter.admin.MasterView;
+import org.haarbiter.admin.MastersView;
 import org.haarbiter.admin.MeView;
+import org.haarbiter.admin.StatusView;
 import org.haarbiter.http.HttpPort;
 import org.haarbiter.http.HttpPort.Reply;
 import org.haarbiter.http.HttpPort.Request;
@@ -65,6 +68,12 @@ public final class AdminServer implements AutoCloseable {
     /** The header without which no command is taken. */
     public static final String COMMAND_HEADER = "X-HA-Arbiter";
 
+    /** The header that tells a page the version of the console that this master serves. */
+    private static final String CONSOLE_HEADER = "X-HA-Console";
+
+    private static final String STATUS = "/v1/status";
+    static final String COMMANDS = "/v1/commands";
+    private static final String PLANS = "/v1/plans";
     private static final int BODY_LIMIT_BYTES = 16 * 1024;
     private static final long ANSWER_LIMIT_MILLIS = 10_000;
     private static final long HEALTH_LIMIT_MILLIS = 1_000;
@@ -106,7 +115,9 @@ public final class AdminServer implements AutoCloseable {
                     "the switch log"),
             Map.entry("GET /v1/report?since=MILLIS&group=NAME&site=NAME", "how available groups were"),
             Map.entry("GET /v1/masters", "the masters"),
+            Map.entry("GET /v1/masters/NAME", "the masters, as that master sees them"),
             Map.entry("GET /v1/me", "who asks, and the role"),
+            Map.entry("POST /v1/plans", "the answer that an act would get now; nothing is done"),
             Map.entry("GET /console/", "the console, for browsers"),
             Map.entry("POST /v1/commands", "a manual act; needs the header " + COMMAND_HEADER + ": 1"),
             Map.entry("GET /metrics", "Prometheus metrics"),
@@ -132,20 +143,15 @@ public final class AdminServer implements AutoCloseable {
     private final Semaphore logs = new Semaphore(MOST_LOGS);
     private final HttpPort port;
     private final ConsoleFiles console = new ConsoleFiles();
+    private final ConsoleSettings consoleSettings;
     private final Relay relay;
+
+    /** The newest status that was sent, and its bytes. Guarded by this. */
+    private Map.@Nullable Entry<StatusView, Packed> picture;
+
     private final ObjectMapper json = JsonMapper.builder()
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             .build();
-
-    /**
-     * Listens at once, in plain text, for everybody.
-     *
-     * @param address port 0 picks a free one, see {@link #port}
-     * @throws IOException where the address can't be bound
-     */
-    public AdminServer(InetSocketAddress address, AdminBackend backend, CollectorRegistry metrics) throws IOException {
-        this(address, backend, metrics, null, Access.everybody(Set.of()));
-    }
 
     /**
      * Listens at once.
@@ -159,14 +165,17 @@ public final class AdminServer implements AutoCloseable {
             AdminBackend backend,
             CollectorRegistry metrics,
             @Nullable Tls tls,
-            Access access)
+            Access access,
+            ConsoleSettings consoleSettings)
             throws IOException {
         this.backend = backend;
         this.metrics = metrics;
         this.tls = tls;
         this.access = access;
+        this.consoleSettings = consoleSettings;
         this.relay = new Relay(tls);
-        this.port = new HttpPort("admin", address, tls, THREADS, this::handle);
+        this.port = new HttpPort(
+                "admin", address, tls, THREADS, request -> handle(request).with(CONSOLE_HEADER, console.version()));
     }
 
     /** The port it listens on. */
@@ -200,7 +209,9 @@ public final class AdminServer implements AutoCloseable {
             if (leader == null || !request.headers().contains(Relay.WANTED)) {
                 throw e;
             }
-            return relay.ask(leader, request, caller(request));
+            return request.uri().getPath().equals(STATUS)
+                    ? relay.askForAll(leader, request, caller(request))
+                    : relay.ask(Relay.LEADER, leader, request, caller(request));
         }
     }
 
@@ -233,7 +244,7 @@ public final class AdminServer implements AutoCloseable {
                             + " (must be fewer; ask more slowly)");
         }
         String method = request.method();
-        if (ConsoleFiles.serves(path, request)) {
+        if (consoleSettings.enabled() && ConsoleFiles.serves(path, request)) {
             return method.equals("GET") || method.equals("HEAD")
                     ? console.answer(path, request)
                     : wrongMethod(method, path, "GET");
@@ -241,11 +252,11 @@ public final class AdminServer implements AutoCloseable {
         if (path.equals("/v1/session")) {
             return method.equals("POST") ? session(request) : wrongMethod(method, path, "POST");
         }
-        if (path.equals("/v1/commands")) {
+        if (path.equals(COMMANDS) || path.equals(PLANS)) {
             if (!method.equals("POST")) {
                 return wrongMethod(method, path, "POST");
             }
-            return command(request);
+            return command(request, path.equals(PLANS));
         }
         List<String> parts = parts(path);
         if (parts.equals(List.of("metrics")) && access.openMetrics()) {
@@ -262,7 +273,7 @@ public final class AdminServer implements AutoCloseable {
                                 .contains(parts.get(1));
             case 3 ->
                 parts.get(0).equals("v1")
-                        && List.of("groups", "endpoints", "sites").contains(parts.get(1));
+                        && List.of("groups", "endpoints", "sites", "masters").contains(parts.get(1));
             case 4 ->
                 parts.get(0).equals("v1")
                         && parts.get(1).equals("groups")
@@ -297,12 +308,12 @@ public final class AdminServer implements AutoCloseable {
         Map<String, String> query = query(request.uri().getRawQuery());
         if (parts.get(1).equals("me")) {
             checkKnown(query, List.of());
-            Access.Caller caller = caller(request);
             return json(
                     200,
-                    new MeView(
-                            caller.name() == null ? "" : caller.name(),
-                            caller.role().word()));
+                    me(
+                            caller(request),
+                            !request.headers().contains(HttpHeaderNames.AUTHORIZATION)
+                                    && authorization(request) != null));
         }
         boolean local = flag(query);
         if (parts.get(1).equals("log")) {
@@ -372,9 +383,11 @@ public final class AdminServer implements AutoCloseable {
         if (parts.get(1).equals("sites")) {
             return json(200, await(backend.site(parts.get(2), local)));
         }
+        if (parts.get(1).equals("masters")) {
+            return parts.size() == 2 ? json(200, await(backend.masters(local))) : master(request, parts.get(2));
+        }
         if (parts.size() == 2) {
-            return json(
-                    200, parts.get(1).equals("status") ? await(backend.status(local)) : await(backend.masters(local)));
+            return packed(await(backend.status(local))).answer(request);
         }
         String group = parts.get(2);
         return json(200, parts.size() == 3 ? await(backend.group(group, local)) : await(backend.why(group, local)));
@@ -445,17 +458,56 @@ public final class AdminServer implements AutoCloseable {
             return json(200, new TreeMap<>()).with(HttpHeaderNames.SET_COOKIE, SESSION + "=; Max-Age=0" + end);
         }
         Access.Caller owner = access.caller(CertificateNames.NONE, "Bearer " + token.textValue());
-        return json(
-                        200,
-                        new MeView(
-                                owner.name() == null ? "" : owner.name(),
-                                owner.role().word()))
-                .with(HttpHeaderNames.SET_COOKIE, SESSION + "=" + token.textValue() + end);
+        return json(200, me(owner, true)).with(HttpHeaderNames.SET_COOKIE, SESSION + "=" + token.textValue() + end);
+    }
+
+    private MeView me(Access.Caller caller, boolean session) {
+        TreeMap<String, String> needs = new TreeMap<>();
+        roles().forEach((act, role) -> {
+            if (!caller.role().covers(role)) {
+                needs.put(act, role.word());
+            }
+        });
+        return new MeView(
+                caller.name() == null ? "" : caller.name(),
+                caller.role().word(),
+                needs,
+                session,
+                consoleSettings.address(),
+                consoleSettings.links());
+    }
+
+    /** All callers get the same picture for up to a second: it is written and packed once. */
+    private synchronized Packed packed(StatusView status) throws JsonProcessingException {
+        Map.Entry<StatusView, Packed> last = picture;
+        if (last == null || !last.getKey().equals(status)) {
+            last = Map.entry(status, Packed.of(JSON, json.writeValueAsBytes(status)));
+            picture = last;
+        }
+        return last.getValue();
+    }
+
+    /** The view of one master. Another master is asked only for a page, which can't go there by itself. */
+    private Reply master(Request request, String name) throws AdminException, InterruptedException {
+        MastersView own = await(backend.masters(true));
+        if (own.answeredBy().equals(name)) {
+            return json(200, own);
+        }
+        MasterView other = own.masters().stream()
+                .filter(master -> master.name().equals(name) && !master.admin().isEmpty())
+                .findFirst()
+                .orElseThrow(() -> AdminException.notFound("no master '" + name + "' (the settings of "
+                        + own.answeredBy() + " must name it, and it must vote)"));
+        if (!request.headers().contains(Relay.WANTED)) {
+            throw AdminException.notFound(
+                    "this is master " + own.answeredBy() + " (ask " + name + " at " + other.admin() + ")");
+        }
+        return relay.ask("master " + name, Endpoint.parse(other.admin()), request, caller(request));
     }
 
     // Commands
 
-    private Reply command(Request request) throws AdminException, IOException, InterruptedException {
+    private Reply command(Request request, boolean planOnly) throws AdminException, IOException, InterruptedException {
         if (!"1".equals(request.headers().get(COMMAND_HEADER))) {
             throw new AdminException(
                     Kind.BAD_REQUEST, "a command needs the header " + COMMAND_HEADER + ": 1, as hactl sends it");
@@ -478,6 +530,9 @@ public final class AdminServer implements AutoCloseable {
                     "request: more than " + BODY_LIMIT_BYTES + " bytes (must be a command of at most that)");
         }
         Act act = act(request.body().toByteArray(), caller);
+        if (planOnly) {
+            return json(200, await(backend.judge(act)));
+        }
         LOG.info("{}: asked from {}", Acts.write(act), request.from());
         CommandResult result = await(backend.command(act));
         return json(result.accepted() ? 200 : 409, result);

@@ -1,20 +1,14 @@
 package org.haarbiter.master.admin;
 
-import com.google.protobuf.ByteString;
 import io.netty.handler.codec.http.HttpHeaderNames;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.TreeMap;
-import java.util.zip.GZIPOutputStream;
 import org.haarbiter.http.HttpPort.Reply;
 import org.haarbiter.http.HttpPort.Request;
 
@@ -38,7 +32,12 @@ final class ConsoleFiles {
             "fleet.js",
             "group.js",
             "switches.js",
-            "others.js",
+            "names.js",
+            "endpoints.js",
+            "masters.js",
+            "switch.js",
+            "acts.js",
+            "share.js",
             "reports.js",
             "sites.js");
 
@@ -54,22 +53,28 @@ final class ConsoleFiles {
             + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
             + " require-trusted-types-for 'script'; trusted-types lit-html";
 
-    private record File(String type, ByteString plain, ByteString packed, String tag) {}
-
-    private final Map<String, File> files = new TreeMap<>();
+    private final Map<String, Packed> files = new TreeMap<>();
+    private final String version;
 
     /** Reads the files. */
     ConsoleFiles() {
         NAMES.forEach(name -> add(name, "/console/" + name));
-        add(LIBRARY, "/META-INF/resources/webjars/lit-html/" + version() + "/" + LIBRARY);
+        add(LIBRARY, "/META-INF/resources/webjars/lit-html/" + libraryVersion() + "/" + LIBRARY);
+        version = Integer.toHexString(
+                files.values().stream().map(Packed::tag).toList().hashCode());
+    }
+
+    /** A word that changes with each change of the files. A page that is open offers a reload then. */
+    String version() {
+        return version;
     }
 
     private void add(String name, String resource) {
         String type = Objects.requireNonNull(TYPES.get(name.substring(name.lastIndexOf('.') + 1)), name);
-        files.put(name, file(type, read(resource)));
+        files.put(name, Packed.of(type, read(resource)));
     }
 
-    private static String version() {
+    private static String libraryVersion() {
         Properties properties = new Properties();
         try (InputStream in =
                 ConsoleFiles.class.getResourceAsStream("/META-INF/maven/org.webjars.npm/lit-html/pom.properties")) {
@@ -93,27 +98,6 @@ final class ConsoleFiles {
         }
     }
 
-    private static File file(String type, byte[] plain) {
-        ByteArrayOutputStream packed = new ByteArrayOutputStream();
-        try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
-            out.write(plain);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-        try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(plain);
-            String tag = '"'
-                    + Base64.getUrlEncoder()
-                            .withoutPadding()
-                            .encodeToString(hash)
-                            .substring(0, 16)
-                    + '"';
-            return new File(type, ByteString.copyFrom(plain), ByteString.copyFrom(packed.toByteArray()), tag);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
-        }
-    }
-
     /** True if the path belongs to the console. The root path does too, if a browser asks for it. */
     static boolean serves(String path, Request request) {
         String accepts = request.headers().get(HttpHeaderNames.ACCEPT);
@@ -126,24 +110,11 @@ final class ConsoleFiles {
         if (!path.startsWith(ROOT)) {
             return new Reply(302, "text/plain", "").with(HttpHeaderNames.LOCATION, ROOT);
         }
-        File file = files.getOrDefault(path.substring(ROOT.length()), files.get(PAGE));
-        if (file == null) {
-            throw new IllegalStateException("no page");
-        }
-        String accepts = request.headers().get(HttpHeaderNames.ACCEPT_ENCODING);
-        boolean packed = accepts != null && accepts.contains("gzip");
-        boolean known = file.tag().equals(request.headers().get(HttpHeaderNames.IF_NONE_MATCH));
-        Reply reply = new Reply(
-                        known ? 304 : 200,
-                        file.type(),
-                        known ? ByteString.EMPTY : packed ? file.packed() : file.plain(),
-                        new TreeMap<>())
-                .with(HttpHeaderNames.ETAG, file.tag())
+        return Objects.requireNonNull(files.getOrDefault(path.substring(ROOT.length()), files.get(PAGE)))
+                .answer(request)
                 // A new version counts at once.
                 .with(HttpHeaderNames.CACHE_CONTROL, "no-cache")
-                .with(HttpHeaderNames.VARY, "Accept-Encoding")
                 .with(HttpHeaderNames.CONTENT_SECURITY_POLICY, POLICY)
                 .with("Referrer-Policy", "no-referrer");
-        return packed && !known ? reply.with(HttpHeaderNames.CONTENT_ENCODING, "gzip") : reply;
     }
 }

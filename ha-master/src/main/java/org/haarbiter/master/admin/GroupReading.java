@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -154,13 +155,30 @@ final class GroupReading {
                 new GroupSummary.Health(
                         members.size() + view.awaited().size(),
                         (int) members.stream().filter(MemberView::healthy).count(),
-                        lag),
+                        lag,
+                        silentSites()),
                 names.state(),
                 texts(view.awaited()),
                 problems().stream()
                         .map(problem -> OneLine.of(problem, name.length() + 2))
                         .toList(),
-                scheduled());
+                scheduled(),
+                group == null
+                        ? new GroupSummary.Terms(0, "", "", pause() != null)
+                        : new GroupSummary.Terms(
+                                group.policy().priority(),
+                                Views.word(group.durability()),
+                                Views.word(group.policy().drills()),
+                                pause() != null),
+                facts.proofs().apply(name));
+    }
+
+    private List<String> silentSites() {
+        TreeMap<String, Boolean> silent = new TreeMap<>();
+        members.forEach(
+                member -> silent.merge(member.place().site(), member.state().equals("silent"), Boolean::logicalAnd));
+        silent.values().removeIf(all -> !all);
+        return List.copyOf(silent.keySet());
     }
 
     GroupView view() {
@@ -745,7 +763,7 @@ final class GroupReading {
 
     /** The state of a group's DNS names. */
     static NamesView names(Group group, MasterFacts facts) {
-        NamesView known = facts.names().get(group.name());
+        NamesView known = facts.zone().names().apply(group.name());
         boolean published = group.names().publishedEpoch() >= group.epoch();
         if (known != null) {
             boolean served = known.state().equals("served") && known.epoch() == group.epoch();

@@ -4,8 +4,12 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.haarbiter.admin.MasterView;
+import org.haarbiter.admin.MastersView;
 import org.haarbiter.admin.NamesView;
+import org.haarbiter.admin.WhyView;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The facts that a view needs besides the arbiter.
@@ -16,10 +20,9 @@ import org.haarbiter.admin.NamesView;
  * @param term the Raft term
  * @param appliedIndex how far this master has applied the log
  * @param masters every voting member, as this master sees it
- * @param zone the DNS zone that is kept; empty if none is
- * @param zoneKeptBy the provider that keeps the zone and its location, for operators; empty if there is no zone
- * @param sitesByRegion the sites for each region of the zone's clients, the nearest first; empty if there are no regions
- * @param names the state of each group's DNS names; a group is missing if it has no names, or this master doesn't lead
+ * @param dates since when this master leads, and until when its certificate is valid
+ * @param zone the DNS zone that is kept
+ * @param proofs gives a group's newest switch of the last year by which another member took over, or null
  * @param groupProblems problems that no sighting holds, as sentences by group: agents that were refused, and why
  * @param fleetProblems sentences about this master: a switch log that can't be written, and the like
  */
@@ -30,18 +33,33 @@ public record MasterFacts(
         long term,
         long appliedIndex,
         List<MasterView> masters,
-        String zone,
-        String zoneKeptBy,
-        SortedMap<String, List<String>> sitesByRegion,
-        SortedMap<String, NamesView> names,
+        MastersView.Dates dates,
+        Zone zone,
+        Function<String, WhyView.@Nullable Proof> proofs,
         SortedMap<String, List<String>> groupProblems,
         List<String> fleetProblems) {
     /** Copies the collections. */
     public MasterFacts {
         masters = List.copyOf(masters);
-        sitesByRegion = Collections.unmodifiableSortedMap(new TreeMap<>(sitesByRegion));
-        names = Collections.unmodifiableSortedMap(new TreeMap<>(names));
         groupProblems = Collections.unmodifiableSortedMap(new TreeMap<>(groupProblems));
         fleetProblems = List.copyOf(fleetProblems);
+    }
+
+    /**
+     * The DNS zone that the masters keep.
+     *
+     * @param name the zone; empty if none is kept
+     * @param keptBy the provider that keeps the zone and its location, for operators; empty if there is no zone
+     * @param sitesByRegion the sites for each region of the zone's clients, the nearest first; empty if there are no regions
+     * @param names gives the state of a group's DNS names; null if it has none, or this master doesn't lead. It is a function so that an
+     *     answer about one group costs the same in every fleet
+     */
+    public record Zone(
+            String name,
+            String keptBy,
+            SortedMap<String, List<String>> sitesByRegion,
+            Function<String, @Nullable NamesView> names) {
+        /** No zone is kept. */
+        public static final Zone NONE = new Zone("", "", Collections.emptySortedMap(), group -> null);
     }
 }

@@ -51,6 +51,7 @@ final class PlanReading {
                     one.refusal().isEmpty(),
                     one.electable(),
                     one.lacks(),
+                    group.positionKind().unit(),
                     one.refusal()));
         }
         List<Long> former = former(arbiter, facts, group.name(), plan.planned());

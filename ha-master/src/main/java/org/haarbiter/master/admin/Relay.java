@@ -7,6 +7,8 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Semaphore;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLSession;
@@ -15,6 +17,7 @@ import org.haarbiter.http.HttpPort.Request;
 import org.haarbiter.link.CertificateNames;
 import org.haarbiter.link.Tls;
 import org.haarbiter.master.admin.AdminException.Kind;
+import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +42,16 @@ final class Relay {
     private static final int MOST_AT_ONCE = 16;
 
     private static final int MOST_BYTES = 64 << 20;
+
+    static final String LEADER = "the leader";
+
+    /** For so long all pages of this master get the same status. They ask once a second. */
+    private static final long SHARED_NANOS = 500_000_000;
+
+    private record Shared(Endpoint leader, long askedNanos, CompletableFuture<Reply> reply) {}
+
+    /** The newest status that was asked for. Guarded by this. */
+    private @Nullable Shared shared;
 
     private final @Nullable Tls tls;
     private final Semaphore asking = new Semaphore(MOST_AT_ONCE);
@@ -74,28 +87,70 @@ final class Relay {
                 : host;
     }
 
-    Reply ask(Endpoint leader, Request request, Access.Caller caller) throws AdminException {
-        if (!asking.tryAcquire()) {
-            throw new AdminException(
-                    Kind.OVERLOADED, "this master already asks the leader " + MOST_AT_ONCE + " questions; ask again");
+    /** Asks the leader for the status, which is the same for every role: once for all pages that ask at about the same time. */
+    Reply askForAll(Endpoint leader, Request request, Access.Caller caller) throws AdminException {
+        if (!Packed.accepted(request)) {
+            return ask(LEADER, leader, request, caller);
+        }
+        Shared fresh = new Shared(leader, Ticker.SYSTEM.nanos(), new CompletableFuture<>());
+        Shared present = share(fresh);
+        if (present.equals(fresh)) {
+            try {
+                // Two a second at most, so they need no place among the others.
+                fresh.reply().complete(answer(LEADER, leader, request, caller));
+            } catch (AdminException | RuntimeException e) {
+                fresh.reply().completeExceptionally(e);
+            }
         }
         try {
-            return answer(leader, request, caller);
+            return present.reply().join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof AdminException known) {
+                throw known;
+            }
+            throw e;
+        }
+    }
+
+    private synchronized Shared share(Shared fresh) {
+        Shared last = shared;
+        if (last == null
+                || !last.leader().equals(fresh.leader())
+                || fresh.askedNanos() - last.askedNanos() >= SHARED_NANOS) {
+            shared = fresh;
+            return fresh;
+        }
+        return last;
+    }
+
+    /**
+     * Asks another master.
+     *
+     * @param who that master, for messages
+     */
+    Reply ask(String who, Endpoint master, Request request, Access.Caller caller) throws AdminException {
+        if (!asking.tryAcquire()) {
+            throw new AdminException(
+                    Kind.OVERLOADED, "this master already asks others " + MOST_AT_ONCE + " questions; ask again");
+        }
+        try {
+            return answer(who, master, request, caller);
         } finally {
             asking.release();
         }
     }
 
-    private Reply answer(Endpoint leader, Request request, Access.Caller caller) throws AdminException {
+    private Reply answer(String who, Endpoint master, Request request, Access.Caller caller) throws AdminException {
         if (request.headers().contains(FOR)) {
-            throw AdminException.notLeader(leader);
+            throw AdminException.notLeader(master);
         }
-        boolean acts = request.method().equals("POST");
+        boolean posts = request.method().equals("POST");
+        boolean acts = request.uri().getPath().equals(AdminServer.COMMANDS);
         String query = request.uri().getRawQuery();
         String path = request.uri().getRawPath() + (query == null ? "" : "?" + query);
         HttpURLConnection connection = null;
         try {
-            connection = (HttpURLConnection) URI.create((tls == null ? "http://" : "https://") + leader + path)
+            connection = (HttpURLConnection) URI.create((tls == null ? "http://" : "https://") + master + path)
                     .toURL()
                     .openConnection();
             if (tls != null && connection instanceof HttpsURLConnection encrypted) {
@@ -106,7 +161,10 @@ final class Relay {
             connection.setConnectTimeout(CONNECT_MILLIS);
             connection.setReadTimeout(acts ? COMMAND_MILLIS : LIMIT_MILLIS);
             connection.setInstanceFollowRedirects(false);
-            if (acts) {
+            if (Packed.accepted(request)) {
+                connection.setRequestProperty("Accept-Encoding", "gzip");
+            }
+            if (posts) {
                 connection.setRequestMethod("POST");
                 // Otherwise the JDK sends it again where the connection ends without an answer.
                 connection.setFixedLengthStreamingMode(request.body().size());
@@ -118,10 +176,10 @@ final class Relay {
                 String other = tls.anyMaster()
                         .problem(CertificateNames.of(encrypted.getSSLSession().orElseThrow()));
                 if (other != null) {
-                    throw new AdminException(Kind.NO_LEADER, "the leader, " + leader + ", isn't asked: " + other);
+                    throw new AdminException(Kind.NO_LEADER, who + ", " + master + ", isn't asked: " + other);
                 }
             }
-            if (acts) {
+            if (posts) {
                 try (OutputStream out = connection.getOutputStream()) {
                     request.body().writeTo(out);
                 }
@@ -135,6 +193,8 @@ final class Relay {
                     status == 307 || refusedByMistake ? Kind.NO_LEADER.status() : status,
                     type == null ? "application/json" : type,
                     "");
+            String encoding = connection.getContentEncoding();
+            reply = encoding == null ? reply : reply.with(HttpHeaderNames.CONTENT_ENCODING, encoding);
             return new Reply(
                     reply.status(),
                     reply.contentType(),
@@ -143,7 +203,7 @@ final class Relay {
         } catch (IOException e) {
             throw new AdminException(
                     acts ? Kind.TIMEOUT : Kind.NO_LEADER,
-                    "the leader, " + leader + ", doesn't answer this master: " + e.getMessage()
+                    who + ", " + master + ", doesn't answer this master: " + e.getMessage()
                             + (acts ? "; the command may have been carried out (see hactl log)" : ""),
                     e);
         } finally {

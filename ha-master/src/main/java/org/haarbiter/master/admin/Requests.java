@@ -45,7 +45,7 @@ public final class Requests {
         String by = act.by();
         String reason = act.reason();
         if (act instanceof Act.Promote a) {
-            return new Command.Promote(a.group(), a.member(), a.acceptDataLoss(), by, reason);
+            return onEpoch(a.onEpoch(), new Command.Promote(a.group(), a.member(), a.acceptDataLoss(), by, reason));
         } else if (act instanceof Act.Switchover a) {
             return a.atWallMillis() == 0
                     ? onEpoch(a.onEpoch(), new Command.Switchover(a.group(), a.member(), by, reason))
@@ -61,11 +61,11 @@ public final class Requests {
         } else if (act instanceof Act.DrillKill a) {
             return new Command.Drill(a.group(), true, by, reason);
         } else if (act instanceof Act.Fence a) {
-            return new Command.Fence(a.group(), a.member(), by, reason);
+            return onEpoch(a.onEpoch(), new Command.Fence(a.group(), a.member(), by, reason));
         } else if (act instanceof Act.Unfence a) {
             return new Command.Unfence(a.group(), a.member(), by, reason);
         } else if (act instanceof Act.Rebuild a) {
-            return new Command.Rebuild(a.group(), a.member(), a.donor(), by, reason);
+            return onEpoch(a.onEpoch(), new Command.Rebuild(a.group(), a.member(), a.donor(), by, reason));
         } else if (act instanceof Act.Ack a) {
             return new Command.Acknowledge(a.group(), by, reason);
         } else if (act instanceof Act.Note a) {

@@ -13,6 +13,7 @@ import org.haarbiter.master.core.rules.Relocation;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Site;
 import org.jspecify.annotations.Nullable;
@@ -22,27 +23,36 @@ public final class SiteReading {
     private SiteReading() {}
 
     /**
-     * One data centre.
+     * Checks a data centre's name. Any thread may call.
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
-    public static SiteView of(Arbiter arbiter, String name, long nowNanos, long wallMillis) throws AdminException {
-        Site site = arbiter.state().site(name);
-        Evacuation evacuation = site.evacuation();
-        TreeSet<String> known = new TreeSet<>(arbiter.state().sites().keySet());
-        List<SiteView.GroupMove> groups = new ArrayList<>();
-        for (Group group : arbiter.state().groups().values()) {
-            group.members().values().forEach(member -> known.add(member.site()));
-            String former = evacuation == null ? null : evacuation.left().get(group.name());
-            boolean here = group.primaryMember().site().equals(name);
-            if (here || former != null) {
-                groups.add(move(arbiter.view(group.name(), nowNanos, wallMillis), group, name, here ? null : former));
-            }
-        }
+    public static void checkKnown(ClusterState state, String name) throws AdminException {
+        TreeSet<String> known = new TreeSet<>(state.sites().keySet());
+        state.groups().values().forEach(group -> group.members().values().forEach(member -> known.add(member.site())));
         if (!known.contains(name)) {
             throw AdminException.notFound("no member of any group is in a site '" + name + "' (known: "
                     + (known.isEmpty() ? "none" : String.join(", ", known)) + ")");
         }
+    }
+
+    /** Where a group would go if it left the site or came back; null if its primary isn't there, and it hasn't left. */
+    public static SiteView.@Nullable GroupMove move(
+            Arbiter arbiter, String site, String name, long nowNanos, long wallMillis) {
+        Group group = arbiter.state().group(name);
+        Evacuation evacuation = arbiter.state().site(site).evacuation();
+        String former = evacuation == null ? null : evacuation.left().get(name);
+        boolean here = group != null && group.primaryMember().site().equals(site);
+        return group == null || (!here && former == null)
+                ? null
+                : move(arbiter.view(name, nowNanos, wallMillis), group, site, here ? null : former);
+    }
+
+    /** One data centre, with the moves of its groups. */
+    public static SiteView view(ClusterState state, String name, List<SiteView.GroupMove> moves) {
+        Site site = state.site(name);
+        Evacuation evacuation = site.evacuation();
+        List<SiteView.GroupMove> groups = new ArrayList<>(moves);
         groups.sort(Comparator.comparingInt(SiteView.GroupMove::priority));
         return new SiteView(
                 name,
@@ -61,8 +71,15 @@ public final class SiteReading {
     private static SiteView.GroupMove move(View view, Group group, String site, @Nullable String former) {
         Relocation.Move move = former == null ? Relocation.leaving(view) : Relocation.returning(view, site, former);
         String state = !(group.phase() instanceof Phase.Steady) ? "moving" : former == null ? "here" : "left";
+        Member to = group.members().get(move.to());
         return new SiteView.GroupMove(
-                group.name(), group.policy().priority(), group.primary(), state, move.to(), move.problem());
+                group.name(),
+                group.policy().priority(),
+                group.primary(),
+                state,
+                move.to(),
+                to == null ? "" : to.site(),
+                move.problem());
     }
 
     /** The summaries of the sites that have members. */

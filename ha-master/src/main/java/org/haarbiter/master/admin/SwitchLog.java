@@ -15,6 +15,7 @@ import org.haarbiter.admin.SwitchView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.SwitchStep;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,16 @@ final class SwitchLog {
 
     /** The lines that are shown with the switch of their epoch, though they are no steps of it. */
     private static final Set<String> OF_A_SWITCH = Set.of("hook-ended", "note");
+
+    private static final List<String> PHASES = List.of(
+            "notice_to_decision",
+            "prepared",
+            "start_committed",
+            "sealed",
+            "drained",
+            "choice_committed",
+            "promoted",
+            "names");
 
     private record Key(String group, long epoch) {}
 
@@ -173,6 +184,7 @@ final class SwitchLog {
                 }
             });
         }
+        Member old = group == null ? null : group.members().get(from);
         AuditEvent beginning = started != null ? started : adopted;
         return new SwitchView(
                 key.group(),
@@ -182,7 +194,8 @@ final class SwitchLog {
                 new SwitchView.Origin(
                         detail(started, "trigger"),
                         beginning == null ? "" : beginning.by(),
-                        started != null ? started.text() : detail(adopted, "evidence")),
+                        started != null ? started.text() : detail(adopted, "evidence"),
+                        old == null ? "" : old.site()),
                 from,
                 to,
                 new SwitchView.Safety(
@@ -192,13 +205,29 @@ final class SwitchLog {
                 new SwitchView.Times(
                         first.wallMillis(),
                         completed == null ? -1 : Math.max(0, completed.wallMillis() - first.wallMillis()),
-                        phases),
+                        phases,
+                        timeline(phases)),
                 names(facts, group, present, find(events, SwitchStep.NAMES_PUBLISHED) != null),
-                evidence, // A hook before the switch ended before its first step.
+                evidence,
+                // A hook before the switch ended before its first step.
                 events.stream()
                         .sorted(Comparator.comparingLong(AuditEvent::index))
                         .map(SwitchLog::event)
                         .toList());
+    }
+
+    /** The phases follow each other. Only DNS is written beside the promotion, from the choice on. */
+    private static List<SwitchView.Span> timeline(Map<String, Double> phases) {
+        List<SwitchView.Span> spans = new ArrayList<>();
+        double at = 0;
+        for (String name : PHASES) {
+            Double millis = phases.get(name);
+            if (millis != null) {
+                spans.add(new SwitchView.Span(name, at, at + millis));
+                at += name.equals("promoted") ? 0 : millis;
+            }
+        }
+        return spans;
     }
 
     private static String kind(@Nullable AuditEvent started, @Nullable AuditEvent adopted, boolean abandoned) {
@@ -230,7 +259,7 @@ final class SwitchLog {
             return "served";
         }
         boolean kept = group != null
-                && (group.names().publishedEpoch() > 0 || facts.names().containsKey(group.name()));
+                && (group.names().publishedEpoch() > 0 || facts.zone().names().apply(group.name()) != null);
         return kept && present ? "pending" : "none";
     }
 

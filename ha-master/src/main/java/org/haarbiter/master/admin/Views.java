@@ -5,8 +5,10 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.Function;
+import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.DnsView;
 import org.haarbiter.admin.EndpointGroupView;
 import org.haarbiter.admin.EndpointsView;
@@ -24,6 +26,7 @@ import org.haarbiter.admin.WhyView;
 import org.haarbiter.dns.ServerReading;
 import org.haarbiter.dns.WantedNames;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
@@ -53,11 +56,12 @@ public final class Views {
         problems.addAll(facts.fleetProblems());
         problems.addAll(arbiter.fleetSentences());
         for (EndpointGroup group : arbiter.state().endpoints().values()) {
-            for (String problem : new EndpointReading(arbiter, group, facts.sitesByRegion(), nowNanos).problems()) {
+            for (String problem :
+                    new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).problems()) {
                 problems.add("endpoints " + group.name() + ": " + problem);
             }
         }
-        if (arbiter.groups().isEmpty() && arbiter.state().endpoints().isEmpty()) {
+        if (groups.isEmpty() && arbiter.state().endpoints().isEmpty()) {
             problems.add("no group is known: no agent has reported (start ha-agent beside a database server, with these"
                     + " masters in its settings)");
         }
@@ -151,7 +155,8 @@ public final class Views {
                         one.to(),
                         one.origin().by(),
                         one.times().startedWallMillis(),
-                        one.times().durationMillis()))
+                        one.times().durationMillis(),
+                        one.origin().cause().contains("drill: ")))
                 .orElse(null);
     }
 
@@ -197,39 +202,55 @@ public final class Views {
                 facts.term(),
                 facts.appliedIndex(),
                 facts.masters(),
+                facts.dates(),
                 mastersProblems(facts));
     }
 
-    /** The DNS names of all groups, or of one. */
-    public static DnsView dns(Arbiter arbiter, MasterFacts facts, @Nullable String only) throws AdminException {
+    /** The answer to an act that was only judged. */
+    public static CommandResult judged(Outcome outcome) {
+        return new CommandResult(outcome.entry() != null, outcome.sentence(), 0, 0);
+    }
+
+    /**
+     * The state for {@link #dns}.
+     *
+     * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND} if the group is given, and is unknown
+     */
+    public static ClusterState stateWithNames(Arbiter arbiter, @Nullable String only) throws AdminException {
         if (only != null && !arbiter.state().endpoints().containsKey(only)) {
             checkKnown(arbiter, only);
         }
+        return arbiter.state();
+    }
+
+    /** The DNS names of all groups, or of one. Any thread may call. */
+    public static DnsView dns(ClusterState state, MasterFacts facts, @Nullable String only) {
         List<DnsView.GroupNames> groups = new ArrayList<>();
-        for (Group group : arbiter.state().groups().values()) {
+        for (Group group : state.groups().values()) {
             if (only == null || group.name().equals(only)) {
                 groups.add(new DnsView.GroupNames(group.name(), GroupReading.names(group, facts)));
             }
         }
-        TreeSet<String> ofEndpoints = new TreeSet<>(arbiter.state().endpoints().keySet());
-        ofEndpoints.addAll(arbiter.state().formerEndpoints().keySet());
+        TreeSet<String> ofEndpoints = new TreeSet<>(state.endpoints().keySet());
+        ofEndpoints.addAll(state.formerEndpoints().keySet());
         for (String name : ofEndpoints) {
             if (only == null || name.equals(only)) {
-                groups.add(new DnsView.GroupNames(name, facts.names().getOrDefault(name, NamesView.none())));
+                groups.add(new DnsView.GroupNames(
+                        name, Objects.requireNonNullElse(facts.zone().names().apply(name), NamesView.none())));
             }
         }
         List<DnsView.Records> records = new ArrayList<>();
-        for (RecordsByHand set : only == null ? arbiter.state().records().values() : List.<RecordsByHand>of()) {
+        for (RecordsByHand set : only == null ? state.records().values() : List.<RecordsByHand>of()) {
             records.add(new DnsView.Records(set.name(), set.type(), set.region(), set.ttlSeconds(), set.values()));
         }
-        return new DnsView(facts.zone(), facts.zoneKeptBy(), groups, records);
+        return new DnsView(facts.zone().name(), facts.zone().keptBy(), groups, records);
     }
 
     /** All groups of endpoints. */
     public static EndpointsView endpoints(Arbiter arbiter, MasterFacts facts, long nowNanos) {
         List<EndpointGroupView> groups = new ArrayList<>();
         for (EndpointGroup group : arbiter.state().endpoints().values()) {
-            groups.add(new EndpointReading(arbiter, group, facts.sitesByRegion(), nowNanos).view());
+            groups.add(new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).view());
         }
         return new EndpointsView(groups);
     }
@@ -247,11 +268,12 @@ public final class Views {
             throw AdminException.notFound("no group of endpoints '" + name + "' ("
                     + (known.isEmpty() ? "there is none" : "known: " + known) + ")");
         }
-        return new EndpointReading(arbiter, group, facts.sitesByRegion(), nowNanos).view();
+        return new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).view();
     }
 
     /** A group's names, from what the publisher last found; for {@link MasterFacts#names}. */
-    public static NamesView names(WantedNames wanted, boolean served, String detail, List<ServerReading> readings) {
+    public static NamesView names(
+            WantedNames wanted, boolean served, String detail, List<ServerReading> readings, long readWallMillis) {
         return new NamesView(
                 served ? "served" : "pending",
                 wanted.epoch(),
@@ -267,12 +289,13 @@ public final class Views {
                                 r.detail(),
                                 r.differences().stream()
                                         .map(d -> new NamesView.Difference(d.name(), d.wanted(), d.served()))
-                                        .toList()))
+                                        .toList(),
+                                readWallMillis))
                         .toList());
     }
 
     private static void checkKnown(Arbiter arbiter, String name) throws AdminException {
-        if (!arbiter.groups().contains(name)) {
+        if (!arbiter.knows(name)) {
             throw noGroup(name, arbiter.groups());
         }
     }

@@ -11,6 +11,8 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.function.Function;
 import java.util.regex.Matcher;
@@ -34,6 +36,12 @@ public final class AuditHistory {
 
     private final Path file;
     private final StateCodec codec;
+
+    /** A group's entries up to a log index. */
+    private record OfGroup(List<AuditEvent> events, long index) {}
+
+    /** The groups that were asked for last, the newest last. An open page asks for its group every few seconds. */
+    private final LinkedHashMap<String, OfGroup> asked = new LinkedHashMap<>();
 
     /**
      * Creates a reader of the switch log's files.
@@ -111,6 +119,41 @@ public final class AuditHistory {
             }
         }
         return new Past(events, Math.max(wallMillis, oldest == Long.MAX_VALUE ? 0 : oldest));
+    }
+
+    /**
+     * All entries of one group, oldest first. The files are read only if the state doesn't reach back to the last call for this group.
+     *
+     * @param most the maximum number of entries that are older than the state's, and of entries that are kept for the next calls
+     * @throws IOException if a file can't be read
+     */
+    public synchronized List<AuditEvent> of(String group, ClusterState state, int most) throws IOException {
+        List<AuditEvent> recent = state.recent();
+        if (recent.isEmpty()) {
+            return List.of();
+        }
+        long newest = recent.get(recent.size() - 1).index();
+        OfGroup before = asked.remove(group);
+        List<AuditEvent> events;
+        if (before != null && before.index() >= recent.get(0).index()) {
+            events = Stream.concat(
+                            before.events().stream(),
+                            recent.stream()
+                                    .filter(event -> event.index() > before.index()
+                                            && event.group().equals(group)))
+                    .toList();
+            newest = Math.max(newest, before.index());
+        } else {
+            events = since(0, state, event -> event.group().equals(group) ? event : null, most)
+                    .events();
+        }
+        asked.put(group, new OfGroup(events, newest));
+        int kept =
+                asked.values().stream().mapToInt(one -> one.events().size() + 1).sum();
+        for (Iterator<OfGroup> oldest = asked.values().iterator(); kept > most; oldest.remove()) {
+            kept -= oldest.next().events().size() + 1;
+        }
+        return events;
     }
 
     private @Nullable AuditEvent event(Path part, String line) {

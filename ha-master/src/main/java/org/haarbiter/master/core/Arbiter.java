@@ -360,24 +360,23 @@ public final class Arbiter {
         return memory != null && memory.pending() != null;
     }
 
-    /** Judges a command; an accepted one is to be proposed like a decision. */
+    /** Judges a command. An accepted command is to be proposed like a decision. */
     public Outcome command(Command command, long nowNanos, long wallMillis) {
-        Outcome early = Commands.early(state, groups(), command);
-        if (early != null) {
-            return early;
-        }
-        if (command instanceof Command.OfState ofState) {
-            return ofState.judge(state, wallMillis);
-        }
-        if (deciding(command.group())) {
+        if (command instanceof Command.OfView
+                && deciding(command.group())
+                && Commands.early(state, groups(), command) == null) {
             return Outcome.refused("a decision on group '" + command.group() + "' is being committed; ask again");
         }
-        Command.OfView ofView = (Command.OfView) command;
-        Outcome outcome = ofView.judge(view(command.group(), nowNanos, wallMillis));
+        Outcome outcome = judge(command, nowNanos, wallMillis);
         if (outcome.entry() != null && !command.group().isEmpty()) {
             taken(memory(command.group()), outcome.entry(), nowNanos);
         }
         return outcome;
+    }
+
+    /** The answer that a command would get now. Nothing changes. */
+    public Outcome judge(Command command, long nowNanos, long wallMillis) {
+        return Commands.judge(state, groups(), command, () -> view(command.group(), nowNanos, wallMillis), wallMillis);
     }
 
     /**
@@ -419,6 +418,14 @@ public final class Arbiter {
             }
         });
         return Collections.unmodifiableSortedSet(names);
+    }
+
+    /** True if the group is among {@link #groups}, which takes longer. */
+    public boolean knows(String group) {
+        GroupMemory memory = memories.get(group);
+        return state.group(group) != null
+                || state.expectedGroup(group) != null
+                || (memory != null && memory.spokenOf());
     }
 
     /** The latest report of each member of a group. */

@@ -3,21 +3,26 @@ package org.haarbiter.master.daemon;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.TreeMap;
+import java.util.Objects;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.haarbiter.admin.Act;
+import org.haarbiter.admin.Acts;
 import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.DnsView;
 import org.haarbiter.admin.EndpointGroupView;
 import org.haarbiter.admin.EndpointsView;
+import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.admin.GroupView;
 import org.haarbiter.admin.LogView;
 import org.haarbiter.admin.MasterView;
@@ -42,6 +47,7 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.loop.MasterLoop;
+import org.haarbiter.master.names.NamePublisher;
 import org.haarbiter.master.raft.NotLeaderException;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Endpoint;
@@ -52,8 +58,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     /** The most entries that are read with their evidence. Such an entry takes a kilobyte or more, and a master's heap is small. */
     private static final int MOST_WHOLE_ENTRIES = 5_000;
 
-    /** The age up to which a switch counts as proof: a year. An older switch proves little. */
-    private static final long PROOF_MILLIS = 366L * 86_400_000;
+    /** How long a picture waits for the switch log's files. Without them it lacks proofs, and the next picture has them. */
+    private static final long PROOFS_MILLIS = 100;
 
     /** The most entries that are read without their evidence, cut down to what a report needs. */
     private static final int MOST_ENTRIES = 20_000;
@@ -61,8 +67,19 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private final MasterNode node;
     private final MasterSettings settings;
     private final MasterChanges changes;
-    private final Picture picture;
-    private final ConcurrentHashMap<String, CompletableFuture<SiteView>> sites = new ConcurrentHashMap<>();
+    private final Proofs proofs;
+    private final Picture<StatusView> fleet;
+    private final ConcurrentHashMap<String, Picture<SiteView>> sites = new ConcurrentHashMap<>();
+
+    /** Makes what is about all groups and needs no arbiter. */
+    private final ScheduledExecutorService pictures = Executors.newSingleThreadScheduledExecutor(task -> {
+        Thread thread = new Thread(task, "picture");
+        thread.setDaemon(true);
+        return thread;
+    });
+
+    /** The newest reading of proofs. Only the thread of the pictures uses it. */
+    private CompletableFuture<?> proving = CompletableFuture.completedFuture(null);
 
     /** Reads the files of the switch log: one question at a time, so that many don't fill the memory. */
     private final ThreadPoolExecutor files =
@@ -77,7 +94,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         this.settings = settings;
         this.changes = changes;
         files.allowCoreThreadTimeOut(true);
-        this.picture = new Picture(node.loop()::look, this::facts, node.loop()::appliedIndex);
+        this.proofs = new Proofs(node.history());
+        this.fleet = new Picture<>(node.loop(), this::drawFleet, pictures);
     }
 
     /** A question to the arbiter on its own thread. */
@@ -88,19 +106,59 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<StatusView> status(boolean local) {
-        CompletableFuture<StatusView> answer = new CompletableFuture<>();
+        return shared(local, fleet::get);
+    }
+
+    private <T> CompletableFuture<T> shared(boolean local, Supplier<CompletableFuture<T>> picture) {
+        CompletableFuture<T> answer = new CompletableFuture<>();
         node.loop()
                 .look(Arbiter::leading)
-                .thenCompose(leads -> leads || local
-                        ? picture.get()
-                        : CompletableFuture.failedFuture(notLeader(node.log().leader())))
-                .whenComplete((view, failure) -> finish(answer, view, failure, Function.identity()));
+                .thenComposeAsync(
+                        leads -> leads || local
+                                ? picture.get()
+                                : CompletableFuture.failedFuture(
+                                        notLeader(node.log().leader())),
+                        pictures)
+                .whenComplete((view, failure) -> finish(answer, view, failure));
         return answer;
+    }
+
+    private Picture.Drawing<StatusView> drawFleet(long term) {
+        MasterFacts facts = facts(term);
+        ClusterState state = node.loop().state();
+        if (proofs.behind(state) && proving.isDone()) {
+            // As a stage it fails, and doesn't throw, where the reader is overloaded. hactl why tells of files that
+            // can't be read.
+            proving = CompletableFuture.completedFuture(state)
+                    .thenApplyAsync(known -> answer(() -> readProofs(known, facts)), files);
+            var unused = proving.handle((done, failure) -> true)
+                    .completeOnTimeout(false, PROOFS_MILLIS, TimeUnit.MILLISECONDS)
+                    .join();
+        }
+        List<GroupSummary> groups = new ArrayList<>();
+        return new Picture.Drawing<>() {
+            @Override
+            public void add(Arbiter arbiter, String group, long nowNanos, long wallMillis) {
+                if (arbiter.knows(group)) {
+                    groups.add(Views.summary(arbiter, facts, group, nowNanos, wallMillis));
+                }
+            }
+
+            @Override
+            public StatusView whole(Arbiter arbiter, long nowNanos, long wallMillis) {
+                return Views.status(arbiter, facts, groups, nowNanos, wallMillis);
+            }
+        };
+    }
+
+    private Proofs readProofs(ClusterState state, MasterFacts facts) throws IOException {
+        proofs.read(state, facts);
+        return proofs;
     }
 
     @Override
     public void close() {
-        picture.close();
+        pictures.shutdownNow();
         files.shutdownNow();
     }
 
@@ -118,32 +176,12 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         (arbiter, facts, now, wall) -> new Reasons(
                                 Views.why(arbiter, facts, name, now, wall), new Known(arbiter.state(), facts, wall)))
                 .thenApplyAsync(
-                        reasons -> answer(() -> reasons.view().withProved(proved(name, reasons.known()))), files);
-    }
-
-    /**
-     * Finds a past switch that proves that the group can switch; null if there is none. Reads the files only if they may hold such a
-     * switch and the state holds none.
-     */
-    private WhyView.@Nullable Proof proved(String name, Known known) throws IOException {
-        Group group = known.state().group(name);
-        if (group == null || group.atFirstEpoch()) {
-            return null;
-        }
-        WhyView.Proof recent = Views.proved(known.state().recent(), known.state(), known.facts(), name);
-        return recent != null
-                ? recent
-                : Views.proved(
-                        node.history()
-                                .since(
-                                        known.wallMillis() - PROOF_MILLIS,
-                                        known.state(),
-                                        event -> isOf(event, name) ? Views.reported(event) : null,
-                                        MOST_ENTRIES)
-                                .events(),
-                        known.state(),
-                        known.facts(),
-                        name);
+                        reasons -> answer(() -> reasons.view()
+                                .withProved(readProofs(
+                                                reasons.known().state(),
+                                                reasons.known().facts())
+                                        .of(name))),
+                        files);
     }
 
     @Override
@@ -153,23 +191,42 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<SiteView> site(String name, boolean local) {
-        // It looks at each group, which takes some ms: who asks before it has begun gets the same answer.
-        String key = local + " " + name;
-        CompletableFuture<SiteView> answer = sites.computeIfAbsent(
-                key,
-                wanted -> ask(local, (arbiter, facts, now, wall) -> {
-                    sites.remove(wanted);
-                    return SiteReading.of(arbiter, name, now, wall);
+        return shared(
+                local,
+                () -> answer(() -> {
+                    SiteReading.checkKnown(node.loop().state(), name);
+                    return sites.computeIfAbsent(
+                                    name, site -> new Picture<>(node.loop(), term -> drawSite(site), pictures))
+                            .get();
                 }));
-        var unused = answer.whenComplete((view, failure) -> sites.remove(key, answer));
-        return answer.copy();
+    }
+
+    private static Picture.Drawing<SiteView> drawSite(String site) {
+        List<SiteView.GroupMove> moves = new ArrayList<>();
+        return new Picture.Drawing<>() {
+            @Override
+            public void add(Arbiter arbiter, String group, long nowNanos, long wallMillis) {
+                SiteView.GroupMove move = SiteReading.move(arbiter, site, group, nowNanos, wallMillis);
+                if (move != null) {
+                    moves.add(move);
+                }
+            }
+
+            @Override
+            public SiteView whole(Arbiter arbiter, long nowNanos, long wallMillis) {
+                return SiteReading.view(arbiter.state(), site, moves);
+            }
+        };
     }
 
     @Override
     public CompletableFuture<DnsView> dns(@Nullable String group, boolean readNow, boolean local) {
         CompletableFuture<Void> read =
                 readNow ? node.readNames(group == null ? "" : group) : CompletableFuture.completedFuture(null);
-        return read.thenCompose(nothing -> ask(local, (arbiter, facts, now, wall) -> Views.dns(arbiter, facts, group)));
+        return read.thenCompose(nothing -> ask(
+                        local,
+                        (arbiter, facts, now, wall) -> new Known(Views.stateWithNames(arbiter, group), facts, wall)))
+                .thenApplyAsync(known -> Views.dns(known.state(), known.facts(), group), pictures);
     }
 
     @Override
@@ -184,24 +241,28 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<LogView> log(LogQuery query, boolean local) {
-        // The newest entries of all groups are in the state; of one group, or of a time, more may be in the files.
-        boolean reachesBack = query.group() != null || query.sinceWallMillis() > 0;
         return ask(local, (arbiter, facts, now, wall) -> new Known(arbiter.state(), facts, wall))
                 .thenApplyAsync(
-                        known -> answer(() -> Views.log(
-                                reachesBack && query.afterIndex() == 0
-                                        ? node.history()
-                                                .since(
-                                                        query.sinceWallMillis(),
-                                                        known.state(),
-                                                        event -> isOf(event, query.group()) ? event : null,
-                                                        MOST_WHOLE_ENTRIES)
-                                                .events()
-                                        : known.state().recent(),
-                                known.state(),
-                                known.facts(),
-                                query)),
+                        known -> answer(
+                                () -> Views.log(past(query, known.state()), known.state(), known.facts(), query)),
                         files);
+    }
+
+    /** The newest entries of all groups are in the state. Of one group, or of a time, more may be in the files. */
+    private List<AuditEvent> past(LogQuery query, ClusterState state) throws IOException {
+        String group = query.group();
+        if (query.afterIndex() > 0 || (group == null && query.sinceWallMillis() == 0)) {
+            return state.recent();
+        }
+        return group != null && query.sinceWallMillis() == 0
+                ? node.history().of(group, state, MOST_WHOLE_ENTRIES)
+                : node.history()
+                        .since(
+                                query.sinceWallMillis(),
+                                state,
+                                event -> isOf(event, group) ? event : null,
+                                MOST_WHOLE_ENTRIES)
+                        .events();
     }
 
     @Override
@@ -273,14 +334,13 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         throw new CompletionException(e);
                     }
                 })
-                .whenComplete((value, failure) -> finish(answer, value, failure, Function.identity()));
+                .whenComplete((value, failure) -> finish(answer, value, failure));
         return answer;
     }
 
-    private <T, R> void finish(
-            CompletableFuture<R> answer, @Nullable T value, @Nullable Throwable failure, Function<T, R> result) {
+    private <T> void finish(CompletableFuture<T> answer, @Nullable T value, @Nullable Throwable failure) {
         if (failure == null && value != null) {
-            answer.complete(result.apply(value));
+            answer.complete(value);
             return;
         }
         Throwable cause =
@@ -326,10 +386,6 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                             : "no connection from " + settings.name()
                                     + " (start it, or look at its log and at the network)"));
         }
-        TreeMap<String, NamesView> names = new TreeMap<>();
-        node.names()
-                .forEach((group, status) -> names.put(
-                        group, Views.names(status.wanted(), status.served(), status.detail(), status.readings())));
         return new MasterFacts(
                 settings.clusterId(),
                 settings.name(),
@@ -337,12 +393,37 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 term,
                 node.loop().appliedIndex(),
                 masters,
-                settings.names() == null ? "" : settings.names().provider().zone(),
-                node.zoneKeptBy(),
-                settings.sitesByRegion(),
-                names,
+                node.dates(),
+                new MasterFacts.Zone(
+                        settings.names() == null
+                                ? ""
+                                : settings.names().provider().zone(),
+                        node.zoneKeptBy(),
+                        settings.sitesByRegion(),
+                        this::names),
+                proofs::of,
                 node.groupProblems(),
                 node.problems());
+    }
+
+    private @Nullable NamesView names(String group) {
+        NamePublisher.NamesStatus status = node.names(group);
+        return status == null
+                ? null
+                : Views.names(
+                        status.wanted(), status.served(), status.detail(), status.readings(), status.wallMillis());
+    }
+
+    @Override
+    public CompletableFuture<CommandResult> judge(Act act) {
+        if (act instanceof Act.OfMaster || act instanceof Act.RepairDns) {
+            return CompletableFuture.failedFuture(new AdminException(
+                    AdminException.Kind.BAD_REQUEST,
+                    Acts.word(act) + " has no plan (must be an act on groups, sites, names or endpoints)"));
+        }
+        return checked(
+                act,
+                command -> ask(false, (arbiter, facts, now, wall) -> Views.judged(arbiter.judge(command, now, wall))));
     }
 
     @Override
@@ -352,13 +433,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                     ? byThisMaster(act)
                     : CompletableFuture.failedFuture(notLeader(node.log().leader()));
         }
-        CompletableFuture<CommandResult> answer = new CompletableFuture<>();
-        try {
-            judge(Requests.command(act), answer);
-        } catch (AdminException e) {
-            answer.completeExceptionally(e);
-        }
-        return answer;
+        return checked(act, command -> node.loop().command(command).thenApply(judged -> result(command, judged)));
     }
 
     /** Carries out a command that the decision thread doesn't judge: a DNS repair, or a change of masters. */
@@ -381,37 +456,35 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 : changes.transfer(act.by(), act.reason(), master);
     }
 
-    private void judge(Command command, CompletableFuture<CommandResult> answer) {
+    /** Hands an act's command on, unless the DNS stands against the names in it. */
+    private CompletableFuture<CommandResult> checked(
+            Act act, Function<Command, CompletableFuture<CommandResult>> next) {
+        Command command;
+        try {
+            command = Requests.command(act);
+        } catch (AdminException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        CompletableFuture<CommandResult> answer = new CompletableFuture<>();
+        namesProblem(command)
+                .thenCompose(problem -> problem.isEmpty()
+                        ? next.apply(command)
+                        : CompletableFuture.completedFuture(new CommandResult(false, problem, 0, 0)))
+                .whenComplete((result, failure) -> finish(answer, result, failure));
+        return answer;
+    }
+
+    /** Why the DNS can't have the names that a command sets; empty if it can. */
+    private CompletableFuture<String> namesProblem(Command command) {
+        if (command instanceof Command.SetRecords set && !set.records().values().isEmpty()) {
+            return node.recordsProblem(set.records());
+        }
         String named =
                 command instanceof Command.SetClass set && !set.trafficClass().equals(TrafficClass.REMOVED)
                         ? set.name()
                         : command instanceof Command.SetEndpoints set ? set.name() : "";
-        if (!named.isEmpty()) {
-            String problem = node.nameProblem(named);
-            if (problem != null) {
-                answer.complete(new CommandResult(false, problem, 0, 0));
-                return;
-            }
-        }
-        if (command instanceof Command.SetRecords set && !set.records().values().isEmpty()) {
-            node.recordsProblem(set.records()).whenComplete((problem, failure) -> {
-                if (failure == null && problem.isEmpty()) {
-                    submit(command, answer);
-                } else if (failure == null) {
-                    answer.complete(new CommandResult(false, problem, 0, 0));
-                } else {
-                    finish(answer, null, failure, Function.identity());
-                }
-            });
-            return;
-        }
-        submit(command, answer);
-    }
-
-    private void submit(Command command, CompletableFuture<CommandResult> answer) {
-        node.loop()
-                .command(command)
-                .whenComplete((judged, failure) -> finish(answer, judged, failure, j -> result(command, j)));
+        return CompletableFuture.completedFuture(
+                named.isEmpty() ? "" : Objects.requireNonNullElse(node.nameProblem(named), ""));
     }
 
     private CommandResult result(Command command, MasterLoop.Judged judged) {

@@ -25,6 +25,7 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.admin.CommandResult;
+import org.haarbiter.admin.MastersView;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.WantedNames;
 import org.haarbiter.dns.server.StateAge;
@@ -139,6 +140,8 @@ public final class MasterNode implements AutoCloseable {
     private static final long NEVER = Long.MIN_VALUE;
 
     /** When this master last had a leader, itself included. */
+    private volatile long leadsSinceWallMillis;
+
     private volatile long leaderSeenNanos = NEVER;
 
     private record Refusal(String group, String sentence, long nanos) {}
@@ -298,14 +301,17 @@ public final class MasterNode implements AutoCloseable {
                 answers,
                 registry,
                 settings.security().adminTls() ? tls : null,
-                access);
+                access,
+                settings.console());
     }
 
     private static Access access(MasterSettings settings) {
         MasterSettings.AccessSettings given = settings.security().access();
         Endpoint admin = settings.own().admin();
-        Set<String> hosts = settings.masters().values().stream()
-                .map(master -> master.admin().host().toLowerCase(Locale.ROOT))
+        Set<String> hosts = Stream.concat(
+                        settings.masters().values().stream()
+                                .map(master -> master.admin().host().toLowerCase(Locale.ROOT)),
+                        Stream.ofNullable(settings.console().host()))
                 .collect(Collectors.toSet());
         if (given != null) {
             Path tokens = given.tokensFile();
@@ -437,9 +443,14 @@ public final class MasterNode implements AutoCloseable {
         return log;
     }
 
-    /** The status of each group's names; empty if no DNS is kept, and on followers. */
-    public SortedMap<String, NamePublisher.NamesStatus> names() {
-        return publisher == null ? new TreeMap<>() : publisher.status();
+    /** The state of a group's DNS names; null if it has none, or this master doesn't lead. */
+    NamePublisher.@Nullable NamesStatus names(String group) {
+        return publisher == null ? null : publisher.status(group);
+    }
+
+    MastersView.Dates dates() {
+        return new MastersView.Dates(
+                leadsSinceWallMillis, tls == null ? 0 : tls.expires().toEpochMilli());
     }
 
     /** The names that the DNS is to serve for a group; null if no names are kept. */
@@ -714,6 +725,7 @@ public final class MasterNode implements AutoCloseable {
         @Override
         public void leading(boolean leading, long term, ClusterState state) {
             leads = leading;
+            leadsSinceWallMillis = leading ? System.currentTimeMillis() : 0;
             metrics.leading(leading);
             if (hooks != null) {
                 hooks.leading(leading);

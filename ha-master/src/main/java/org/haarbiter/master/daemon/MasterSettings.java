@@ -18,6 +18,7 @@ import org.haarbiter.dns.zonefile.ZoneFileSettings;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.master.admin.Access;
+import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.Role;
 import org.haarbiter.master.admin.TokenFile;
 import org.haarbiter.master.core.hearing.Blocking;
@@ -57,6 +58,7 @@ import org.jspecify.annotations.Nullable;
  * @param names the settings of the DNS names; null if the arbiter has no DNS to keep
  * @param security who must prove what to this master
  * @param hooks the executables that are run before and after switches; null for none
+ * @param console the console's address and links
  */
 public record MasterSettings(
         String clusterId,
@@ -68,7 +70,8 @@ public record MasterSettings(
         Decisions decisions,
         @Nullable Names names,
         Security security,
-        @Nullable HookSettings hooks) {
+        @Nullable HookSettings hooks,
+        ConsoleSettings console) {
 
     /** The default limit of lag, in ms: no reader is sent to a replica that lags more. */
     static final int USUAL_READ_MAX_LAG_MILLIS = 10_000;
@@ -289,7 +292,8 @@ public record MasterSettings(
                         TlsSettings.ofArbiter(tls, root.name("cluster-id")),
                         encrypted,
                         access(root.section("access"), encrypted, masters.get(name))),
-                hooks(root.section("hooks")));
+                hooks(root.section("hooks")),
+                ConsoleSettings.read(root.section("console")));
     }
 
     private static @Nullable HookSettings hooks(Section section) {

@@ -15,7 +15,7 @@ final class Questions {
     private static final int MOST = 1_000;
 
     /** How long short answers may be made one after the other. */
-    private static final long PIECE_NANOS = 2_000_000;
+    private static final long PIECE_NANOS = 1_000_000;
 
     private final Semaphore room = new Semaphore(MOST);
     private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();

@@ -48,8 +48,16 @@ public final class NamePublisher implements AutoCloseable {
      */
     private static final int READS_FOR_AN_UPDATE = 8;
 
-    /** The status of one group's names. */
-    public record NamesStatus(WantedNames wanted, boolean served, String detail, List<ServerReading> readings) {
+    /**
+     * The status of one group's names.
+     *
+     * @param wallMillis when it was found
+     */
+    public record NamesStatus(
+            WantedNames wanted, boolean served, String detail, List<ServerReading> readings, long wallMillis) {
+        NamesStatus(WantedNames wanted, boolean served, String detail, List<ServerReading> readings) {
+            this(wanted, served, detail, readings, System.currentTimeMillis());
+        }
         /** Copies the readings. */
         public NamesStatus {
             readings = List.copyOf(readings);
@@ -280,6 +288,14 @@ public final class NamePublisher implements AutoCloseable {
             });
         }
         return all;
+    }
+
+    /** The status of one group's names; null before the first attempt to publish them. */
+    public @Nullable NamesStatus status(String group) {
+        synchronized (works) {
+            Work work = works.get(group);
+            return work == null ? null : work.status;
+        }
     }
 
     /** For each authoritative server, the number of groups whose names it didn't show as wanted when last seen. */

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.haarbiter.admin.MastersView;
 import org.haarbiter.admin.ReportView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
@@ -21,7 +22,17 @@ import org.junit.jupiter.api.Test;
 
 class AvailabilityTest {
     private static final MasterFacts FACTS = new MasterFacts(
-            "test", "m1", "m1", 1, 1, List.of(), "", "", new TreeMap<>(), new TreeMap<>(), new TreeMap<>(), List.of());
+            "test",
+            "m1",
+            "m1",
+            1,
+            1,
+            List.of(),
+            new MastersView.Dates(0, 0),
+            MasterFacts.Zone.NONE,
+            group -> null,
+            new TreeMap<>(),
+            List.of());
 
     private final List<AuditEvent> events = new ArrayList<>();
     private long index;

@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import java.util.stream.LongStream;
 import org.haarbiter.admin.EventView;
 import org.haarbiter.admin.LogView;
+import org.haarbiter.admin.MastersView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.junit.jupiter.api.Test;
@@ -15,7 +16,17 @@ import org.junit.jupiter.api.Test;
 /** Masters keep the newest entries in a small heap, and a viewer may ask for all of them at once. */
 class SwitchLogTest {
     private static final MasterFacts FACTS = new MasterFacts(
-            "c", "m1", "m1", 1, 1, List.of(), "", "", new TreeMap<>(), new TreeMap<>(), new TreeMap<>(), List.of());
+            "c",
+            "m1",
+            "m1",
+            1,
+            1,
+            List.of(),
+            new MastersView.Dates(0, 0),
+            MasterFacts.Zone.NONE,
+            group -> null,
+            new TreeMap<>(),
+            List.of());
 
     private static AuditEvent event(long index, String kind) {
         String position = "x".repeat(200_000);

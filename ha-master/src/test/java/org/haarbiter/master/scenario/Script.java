@@ -10,6 +10,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.haarbiter.admin.MastersView;
 import org.haarbiter.master.admin.MasterFacts;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.core.Arbiter;
@@ -67,7 +68,17 @@ final class Script {
                     + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, schedule, unschedule, hook, site, downtime, why, show, problems, dns";
 
     private static final MasterFacts FACTS = new MasterFacts(
-            "test", "m1", "m1", 1, 1, List.of(), "", "", new TreeMap<>(), new TreeMap<>(), new TreeMap<>(), List.of());
+            "test",
+            "m1",
+            "m1",
+            1,
+            1,
+            List.of(),
+            new MastersView.Dates(0, 0),
+            MasterFacts.Zone.NONE,
+            group -> null,
+            new TreeMap<>(),
+            List.of());
 
     private final Transcript out = new Transcript();
     private final TreeMap<String, Peer> peers = new TreeMap<>();

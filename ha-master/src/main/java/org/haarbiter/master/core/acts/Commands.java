@@ -5,6 +5,7 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Outcome;
@@ -32,11 +33,23 @@ public final class Commands {
     private Commands() {}
 
     /**
-     * Refuses a command that is wrong without a closer look.
+     * Judges a command.
      *
      * @param groups all known groups, adopted or not
-     * @return the refusal; null if {@code judge} must decide
+     * @param view of the command's group
      */
+    public static Outcome judge(
+            ClusterState state, SortedSet<String> groups, Command command, Supplier<View> view, long wallMillis) {
+        Outcome early = early(state, groups, command);
+        if (early != null) {
+            return early;
+        }
+        return command instanceof Command.OfState ofState
+                ? ofState.judge(state, wallMillis)
+                : ((Command.OfView) command).judge(view.get());
+    }
+
+    /** Refuses a command that is wrong without a closer look; null if the command itself must judge. */
     public static @Nullable Outcome early(ClusterState state, SortedSet<String> groups, Command command) {
         if (command.reason().isBlank()) {
             return Outcome.refused("a reason is needed (--reason)");

@@ -1,0 +1,56 @@
+package org.haarbiter.master.admin;
+
+import java.util.Collections;
+import java.util.Locale;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.haarbiter.settings.Section;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The section {@code console} of a master's settings.
+ *
+ * @param enabled false if the master serves no console
+ * @param address the address under which people open the console, without a path; empty for each master's own
+ * @param links the addresses of other tools by their titles, with {@code {group}}, {@code {member}} or {@code {site}} in them
+ */
+public record ConsoleSettings(boolean enabled, String address, SortedMap<String, String> links) {
+    /** A console without links. */
+    public static final ConsoleSettings USUAL = new ConsoleSettings(true, "", new TreeMap<>());
+
+    private static final Pattern ADDRESS =
+            Pattern.compile("https?://(?:[A-Za-z0-9]+(?:[.-]+[A-Za-z0-9]+)*|\\[[0-9A-Fa-f:]+\\])(?::\\d{1,5})?");
+
+    /** No other scheme: {@code javascript:} would run in the page. */
+    private static final Pattern LINK = Pattern.compile("https?://(?:[^\\s{}]|\\{(?:group|member|site)\\}){1,1000}");
+
+    /** Copies the links. */
+    public ConsoleSettings {
+        links = Collections.unmodifiableSortedMap(new TreeMap<>(links));
+    }
+
+    /** Reads the section, and notes each mistake there. */
+    public static ConsoleSettings read(Section section) {
+        TreeMap<String, String> links = new TreeMap<>(section.stringMap("links"));
+        links.forEach((title, link) -> section.check(
+                LINK.matcher(link).matches(),
+                "links",
+                "'" + link + "' for " + title,
+                "must begin with http:// or https://, and may have {group}, {member} and {site} in it"));
+        return new ConsoleSettings(
+                section.flag("enabled", true),
+                section.string(
+                        "address", "", ADDRESS, "an address without a path, such as https://arbiter.db.example:7301"),
+                links);
+    }
+
+    /** The host of the {@link #address}, in small letters; null if there is none. */
+    public @Nullable String host() {
+        return address.isEmpty()
+                ? null
+                : address.toLowerCase(Locale.ROOT)
+                        .replaceFirst("^https?://", "")
+                        .replaceFirst(":\\d+$", "");
+    }
+}
