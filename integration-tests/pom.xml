@@ -27,12 +27,30 @@
     <!-- A browser for the console. -->
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-support</artifactId><version>4.53.0</version><scope>test</scope></dependency>
+    <!-- Only for its copy of axe-core, which finds what people with poor sight or without a mouse can't use. -->
+    <dependency>
+      <groupId>com.deque.html.axe-core</groupId><artifactId>selenium</artifactId><version>4.10.2</version><scope>test</scope>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
     <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><scope>test</scope></dependency>
   </dependencies>
 
   <build>
     <plugins>
       <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId></plugin>
+      <plugin>
+        <!-- Tests on real servers start hundreds of masters and agents: with their archives of classes, as installed ones start. -->
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
+        <executions>
+          <execution>
+            <phase>pre-integration-test</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <skip>${skipITs}</skip>
+              <executable>${project.basedir}/../scripts/archive-classes.sh</executable>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
         <configuration>

@@ -1,57 +1,42 @@
 // @ts-check
 // The one dialog of all acts: what would happen, what would be lost, why, and a button that names the act and its object.
 import {html, nothing} from './lit-html.js';
-import {answer, askAgain} from './answers.js';
-import {draw} from './app.js';
+import {ACTS} from './acts.js';
+import {answer, askAgain, me, picture, request} from './answers.js';
+import {draw, unreliable} from './app.js';
+import {copyButton} from './share.js';
 import {sitePlan} from './sites.js';
 import {groupPath, sitePath, span} from './words.js';
 
 const LIMIT_MILLIS = 15_000;
+const LOSS_MILLIS = 3_000;
 
 /**
- * @typedef {object} About what an act is for; the whole fleet where it names nothing
- * @property {string} [group]
- * @property {string} [member] of the group; or an endpoint of a group of endpoints
- * @property {string} [site]
+ * @typedef {import('./acts.js').About} About
  *
- * @typedef {object} Kind
- * @property {string} title
- * @property {string} hactl its command for the same
- * @property {string} [does] what it does, where there is no plan of it
- * @property {'switchover' | 'failover'} [plan] the kind of plan that the masters make of it
- * @property {string} [moves] the groups of a site that it would move: those in this state
- * @property {boolean} [typed] the object's name must be typed
- * @property {boolean} [lasts] it may end by itself
+ * @typedef {object} Open
+ * @property {string} action
+ * @property {About} about
+ * @property {Record<string, string>} values of the dialog's fields, with reason and typed name
+ * @property {number} epoch the group's, as it was when the person last agreed to a plan
+ * @property {boolean} moved the group has switched since the dialog was opened
+ * @property {number} lossAt when a loss was accepted; 0 while it isn't
+ * @property {any} plan the newest plan of a switch
+ * @property {boolean} sent
+ * @property {{sentence: string, accepted: boolean, epoch?: number} | null} result
+ * @property {Element | null} before where the focus was
  */
 
-/** @type {Record<string, Kind>} */
-export const ACTS = {
-  switchover: {title: 'Switch over', hactl: 'switchover', plan: 'switchover'},
-  failover: {title: 'Fail over', hactl: 'failover', plan: 'failover', typed: true},
-  pause: {title: 'Pause', hactl: 'pause', does: 'The arbiter does nothing by itself until you resume, not even a failover. Commands still work.', lasts: true},
-  resume: {title: 'Resume', hactl: 'resume', does: 'The arbiter looks after it again, and replaces primaries that are lost.'},
-  drill: {title: 'Drill', hactl: 'drill', does: 'The group is switched over as planned, to prove that it can. Its settings must allow it.'},
-  ack: {title: 'Acknowledge', hactl: 'ack', does: "The group's failovers are known. It needn't wait before the next one."},
-  fence: {title: 'Take out of service', hactl: 'fence', does: "The replica refuses writes, receives nothing, and isn't promoted until you put it into service again.", typed: true},
-  unfence: {title: 'Put into service', hactl: 'unfence', does: 'The replica follows the primary again, once its history is known to be a part of the primary\'s.'},
-  rebuild: {title: 'Rebuild', hactl: 'rebuild', does: "A copy of another member replaces this member's data. What only this member has is saved to a file first.", typed: true},
-  evacuate: {title: 'Evacuate', hactl: 'evacuate', moves: 'here', typed: true},
-  return: {title: 'Bring groups back', hactl: 'return', moves: 'left', typed: true},
-  'stop-evacuation': {title: 'Stop moving groups', hactl: 'evacuate --stop', does: 'No further group is moved. What is under way is finished.'},
-  'end-evacuation': {title: 'End the evacuation', hactl: 'return --stay', does: 'The evacuation is over, and the groups that have left stay where they are.'},
-  'repair-dns': {title: 'Write all names again', hactl: 'dns repair', does: 'Every authoritative server gets the names of all groups again, whatever it showed last.'},
-  'drain-endpoint': {title: 'Drain', hactl: 'endpoint drain', does: 'No clients are sent there, however healthy it is.'},
-  'undrain-endpoint': {title: 'Undrain', hactl: 'endpoint undrain', does: 'Clients are sent there again while it is healthy.'},
-  'release-endpoint': {title: 'Release', hactl: 'endpoint release', does: 'The checks decide again whether clients are sent there.'},
-};
-
-/** @type {{action: string, about: About, to: string, reason: string, typed: string, hours: string, parallel: string, sent: boolean, said: string, accepted: boolean, epoch: number, best: string, plan: any, before: Element | null} | null} */
+/** @type {Open | null} */
 let open = null;
 
 /** @param {string} action @param {About} about */
 function begin(action, about) {
-  open = {action, about, to: '', reason: '', typed: '', hours: '1', parallel: '4', sent: false, said: '', accepted: false, epoch: 0, best: '', plan: null, before: document.activeElement};
-  draw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog input, .dialog select'))?.focus());
+  const fields = Object.entries(ACTS[action].fields ?? {}).map(([name, field]) => [name, field.value ?? field.of?.[0] ?? '']);
+  const values = {to: '', reason: '', typed: '', ...Object.fromEntries(fields), ...about.values};
+  open = {action, about, values, epoch: about.epoch ?? 0, moved: false, lossAt: 0, plan: null, sent: false, result: null, before: document.activeElement};
+  draw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog input, .dialog button'))?.focus());
+  return open;
 }
 
 export function close() {
@@ -63,104 +48,170 @@ export function close() {
 /** Whether somebody is about to act. */
 export const acting = () => open !== null;
 
-/** A button that opens the dialog. @param {string} action @param {About} about */
-export const button = (action, about) => html`<button class=${ACTS[action].typed ? 'danger' : ''} ?disabled=${!mayAct()} title=${mayAct() ? '' : 'This needs an operator.'}
-  @click=${() => begin(action, about)}>${ACTS[action].title} …</button>`;
-
-const mayAct = () => ['operator', 'admin'].includes(answer('/v1/me', 60_000).data?.role);
-
-/** @param {About} about */
-const object = about => about.member || about.group || about.site || 'the whole fleet';
-
-/** What hactl would do the same with. @param {NonNullable<typeof open>} one */
-function command({action, about, to, reason, hours, parallel}) {
-  const kind = ACTS[action];
-  const words = ['hactl', kind.hactl];
-  if (about.group) words.push(about.group);
-  if (about.member) words.push(about.member);
-  if (about.site) words.push(['pause', 'resume'].includes(action) ? `--site ${about.site}` : about.site);
-  if (!about.group && !about.site && ['pause', 'resume'].includes(action)) words.push('--fleet');
-  if (to) words.push('--to', to);
-  if (kind.lasts && hours) words.push('--for', `${hours}h`);
-  if (kind.moves) words.push('--parallel', parallel);
-  return [...words, '--reason', `'${reason.replaceAll("'", "'\\''") || '...'}'`].join(' ');
+/** @param {string} action @param {() => void} press @param {string} title */
+function guarded(action, press, title) {
+  const needs = me()?.needs[action];
+  return html`<button data-act=${action} class=${ACTS[action].typed ? 'danger' : ''} ?disabled=${!me() || !!needs || unreliable()}
+    @click=${press}>${title}${needs ? html` <small>needs ${needs}</small>` : nothing}</button> `;
 }
 
-/** The request for it. @param {NonNullable<typeof open>} one */
-function request({action, about, to, reason, hours, parallel, epoch}) {
+/** A button that opens the dialog. @param {string} action @param {About} about @param {string} [title] */
+export const button = (action, about, title = ACTS[action].title) => guarded(action, () => begin(action, about), `${title} …`);
+
+/** A button for the safe direction: one click. @param {string} action @param {About} about @param {string} reason */
+export const atOnce = (action, about, reason) => guarded(action, () => send(begin(action, {...about, values: {reason}})), ACTS[action].title);
+
+/** The act's object, taken from what is sent and never from the page. @param {Open} one */
+const object = ({about, values}) => values.name || about.name || values.raft || about.member || about.group || about.site || '';
+
+/** A word for the shell. @param {any} word */
+const quoted = word => /^[\w.:,@/+-]+$/.test(word) ? word : `'${String(word).replaceAll("'", "'\\''")}'`;
+
+/** The same act for hactl. @param {Open} one */
+const command = ({action, about, values, lossAt}) => ['hactl', ...ACTS[action].hactl(about, values), lossAt && '--accept-data-loss', '--reason', values.reason || '...']
+  .filter(Boolean).map(quoted).join(' ');
+
+/** Whether the name must be typed. Promoting a member is a failover wherever no planned switch could begin. @param {Open} one */
+const dangerous = ({action, lossAt, plan}) => ACTS[action].typed || lossAt > 0 || (action === 'promote' && !(plan?.accepted && plan.kind === 'switchover'));
+
+/**
+ * The member that takes over, as the button names it; empty for the best. Only after a failover's seals is the best known, so its plan binds nobody.
+ * @param {Open} one
+ */
+const successor = ({action, values, plan}) => values.to || (action === 'switchover' && !values.at && plan?.to) || '';
+
+/** The request. @param {Open} one @param {string} reason @throws {SyntaxError} for a field that must be JSON */
+function act(one, reason) {
+  const {action, about, values, epoch, lossAt} = one;
   const kind = ACTS[action];
-  const act = {action, reason, by: answer('/v1/me', 60_000).data?.name || 'console'};
-  if (about.group) act.group = about.group;
-  if (about.member || to) act.member = about.member || to;
-  if (about.site) act.site = {name: about.site, parallel: kind.moves ? Number(parallel) : 0};
-  // Where the group has moved on since, the masters refuse it.
-  if (epoch) act.onEpoch = epoch;
-  if (kind.lasts && hours) act.forMillis = Number(hours) * 3_600_000;
-  return act;
+  return {
+    // Without a typed name it mustn't become a failover, whatever has happened since the plan.
+    action: action === 'promote' && !dangerous(one) ? 'switchover' : action,
+    reason, by: me()?.name || 'console', group: about.group, member: about.member ?? successor(one), site: about.site && {name: about.site},
+    onEpoch: kind.onEpoch ? epoch : 0, acceptDataLoss: lossAt > 0, ...kind.more?.(about, values)};
 }
 
-/** @param {SubmitEvent} event */
-async function send(event) {
-  event.preventDefault();
-  const one = open;
-  if (!one || one.sent) return;
+/** @param {Open} one */
+async function send(one) {
+  if (one.sent) return;
   one.sent = true;
   draw();
   try {
-    const response = await fetch('/v1/commands', {
-      method: 'POST', headers: {'X-HA-Arbiter': '1', 'X-HA-Relay': '1'}, body: JSON.stringify(request(one)), signal: AbortSignal.timeout(LIMIT_MILLIS)});
+    const response = await request('/v1/commands', act(one, one.values.reason), LIMIT_MILLIS);
     const result = await response.json();
-    Object.assign(one, {said: result.sentence, accepted: response.ok});
+    one.result = {...result, accepted: response.ok};
   } catch {
-    one.said = 'It was sent, and no answer came: it may have been done. Look at the switches before you ask again.';
-    one.accepted = true;
+    one.result = {sentence: 'Sent, and not known to be done: no answer came. Look at the log before you ask again.', accepted: false};
   }
   askAgain();
-  draw();
+  draw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog button'))?.focus());
 }
 
-/** @param {any} plan @param {NonNullable<typeof open>} one @param {(event: any) => void} choose */
-const planned = (plan, one, choose) => html`
-  ${plan.epoch === one.epoch ? nothing : html`<p class="state down" role="alert">✕ The group has switched since you opened this. Close it, and look again.</p>`}
-  <dl><dt>Would happen</dt><dd>${plan.sentence}</dd><dt>Would be lost</dt><dd>${plan.loss}</dd><dt>Without writes</dt><dd>${plan.expectedMillis < 0 ? plan.expectation : `about ${span(plan.expectedMillis)}, by earlier switches`}</dd></dl>
-  <label>Who takes over <select @change=${choose}><option value="" .selected=${!one.to}>the best: ${one.best || 'nobody'}</option>
-    ${plan.candidates.map(each => html`<option value=${each.member} .selected=${one.to === each.member} ?disabled=${!each.able}>${each.member}${each.site ? `, ${each.site}` : ''}${each.refusal ? `: ${each.refusal}` : ''}</option>`)}</select></label>`;
+/** What the masters would answer to the act now; null while a field is empty. @param {Open} one @returns {{sentence: string, accepted: boolean} | null} */
+function verdict(one) {
+  const kind = ACTS[one.action];
+  if (Object.entries(kind.fields ?? {}).some(([name, field]) => !field.optional && !one.values[name])) return null;
+  if (kind.unjudged) return {sentence: '', accepted: true};
+  try {
+    const asked = answer('/v1/plans', 1_000, {...act(one, '...'), ...kind.plan && {member: one.values.to}});
+    // A leader of the version before makes no such plans.
+    if (asked.status === 404) return {sentence: '', accepted: true};
+    return asked.error ? {sentence: asked.error, accepted: false} : asked.data ?? {sentence: 'Asking …', accepted: false};
+  } catch (error) {
+    return {sentence: error.message, accepted: false};
+  }
+}
+
+/** Keeps the plan of a switch up to date. If the group has switched meanwhile, what was agreed to is void. @param {Open} one */
+function replan(one) {
+  const kind = ACTS[one.action];
+  const now = kind.onEpoch && picture().data?.groups.find(group => group.name === one.about.group);
+  if (now && now.epoch > one.epoch) {
+    Object.assign(one, {epoch: now.epoch, moved: true, lossAt: 0});
+    Object.assign(one.values, {typed: '', reason: ''});
+  }
+  const to = one.values.to || (kind.loss && one.about.member);
+  if ((kind.plan || kind.loss) && one.epoch) {
+    const query = new URLSearchParams({kind: kind.plan ?? 'switchover', ...to && {to}});
+    one.plan = answer(`/v1/groups/${encodeURIComponent(one.about.group ?? '')}/plan?${query}`, 1_000).data ?? one.plan;
+  }
+}
+
+/** What accepting a loss would cost. @param {Open} one */
+function estimate({plan, about, values}) {
+  const candidate = plan?.candidates.find(each => each.member === (about.member || values.to || plan.to));
+  return candidate && candidate.lacks >= 0
+    ? `When both were last heard, ${candidate.member} lacked ${candidate.lacks} ${candidate.unit} of ${plan.primary}. Later writes may be lost, too.`
+    : "How much would be lost isn't known.";
+}
+
+/** @param {Open} one @param {string} name @param {import('./acts.js').Field} field */
+function input(one, name, field) {
+  const change = event => { one.values[name] = event.target.value; draw(); };
+  const value = one.values[name];
+  return html`<label>${field.label} ${
+    field.of ? html`<select id=${name} @change=${change}>${field.of.map(each => html`<option .selected=${each === value}>${each}</option>`)}</select>`
+    : field.type === 'lines' ? html`<textarea id=${name} rows=${Math.min(12, 2 + value.split('\n').length)} .value=${value} @input=${change}></textarea>`
+    : html`<input id=${name} type=${field.type ?? 'text'} min="0" maxlength="500" autocomplete="off" .value=${value} @input=${change} ?required=${!field.optional}>`}</label>`;
+}
+
+/** @param {Open} one */
+const candidates = one => html`<label>Who takes over <select id="to" @change=${event => {
+  // What was agreed to for one member doesn't hold for another.
+  Object.assign(one.values, {to: event.target.value, typed: ''});
+  one.lossAt = 0;
+  draw();
+}}>
+  <option value="">the best</option>
+  ${one.plan?.candidates.map(each => html`<option value=${each.member} .selected=${one.values.to === each.member}>${each.member}${each.site ? `, ${each.site}` : ''}${each.able ? '' : " (can't)"}</option>`)}</select></label>`;
+
+/** @param {Open} one @param {string} title */
+function asking(one, title) {
+  const kind = ACTS[one.action];
+  replan(one);
+  const {plan, values} = one;
+  const said = verdict(one);
+  const site = kind.moves && answer(`/v1/sites/${encodeURIComponent(one.about.site ?? '')}`, 1_000).data;
+  const typed = dangerous(one);
+  const seconds = one.lossAt ? Math.ceil((one.lossAt + LOSS_MILLIS - Date.now()) / 1_000) : 0;
+  const ready = said?.accepted && values.reason.trim() && (!typed || values.typed === object(one)) && seconds <= 0 && !one.sent && !unreliable();
+  return html`
+    ${one.moved ? html`<p class="state down" role="alert">✕ The group has switched since you opened this. This is the new plan.</p>` : nothing}
+    ${kind.does ? html`<p>${kind.does}</p>` : nothing}
+    ${site ? sitePlan(site, kind.moves ?? '') : nothing}
+    <dl class="plan">
+      ${said?.sentence ? html`<dt>${said.accepted ? 'Would happen' : 'Not now'}</dt><dd class=${said.accepted ? '' : 'state degraded'}>${said.sentence}</dd>` : nothing}
+      ${plan?.accepted && !one.lossAt && (!values.to || plan.to === values.to) ? html`<dt>Would be lost</dt><dd>${plan.loss}</dd>
+        <dt>Without writes</dt><dd>${plan.expectedMillis < 0 ? plan.expectation : `about ${span(plan.expectedMillis)}, by earlier switches`}</dd>` : nothing}</dl>
+    ${kind.plan ? candidates(one) : nothing}
+    ${Object.entries(kind.fields ?? {}).map(([name, field]) => input(one, name, field))}
+    ${kind.loss ? html`<label class="loss"><input id="loss" type="checkbox" .checked=${one.lossAt > 0}
+      @change=${event => { one.lossAt = event.target.checked ? Date.now() : 0; values.typed = ''; draw(); }}>
+      <span>Go on even if acknowledged writes are lost <span class="todo">${estimate(one)}</span></span></label>` : nothing}
+    ${input(one, 'reason', {label: 'Reason, for the switch log'})}
+    ${typed ? html`<label>Type <b>${object(one)}</b> to go on <input id="typed" .value=${values.typed} autocomplete="off" required
+      @input=${event => { values.typed = event.target.value; draw(); }}></label>` : nothing}
+    <p class="terminal"><code>${command(one)}</code> ${copyButton('Copy', () => command(one))}</p>
+    <p class="acts"><button type="button" @click=${close}>Cancel</button>
+      <button class="go ${typed ? 'danger' : ''}" ?disabled=${!ready}>${one.sent ? 'Sent …' : `${title}${kind.plan ? ` to ${successor(one) || 'the best'}` : ''}${seconds > 0 ? ` (${seconds})` : ''}`}</button></p>`;
+}
+
+/** @param {Open} one @param {NonNullable<Open['result']>} result */
+function answered({action, about, values}, {sentence, accepted, epoch}) {
+  const switches = accepted && epoch && !values.at && ['switchover', 'failover', 'promote', 'drill', 'drill-kill'].includes(action);
+  const where = switches ? groupPath(about.group ?? '', 'switches', epoch) : accepted && about.site ? sitePath(about.site) : '';
+  return html`<p class="summary ${accepted ? 'done' : 'state down'}" role="status">${accepted ? '' : '✕ '}${sentence}</p>
+    <p>${where ? html`<a href=${where}>See how it goes</a>` : accepted ? nothing : html`<a href="/console/switches">The log</a>`}</p>
+    <p class="acts"><button type="button" @click=${close}>Close</button></p>`;
+}
 
 /** The dialog; nothing where none is open. */
 export function dialog() {
   const one = open;
   if (!one) return nothing;
-  const kind = ACTS[one.action];
-  const name = object(one.about);
-  const asked = one.said ? null
-    : kind.plan ? answer(`/v1/groups/${encodeURIComponent(one.about.group ?? '')}/plan?kind=${kind.plan}${one.to ? `&to=${encodeURIComponent(one.to)}` : ''}`, 1_000)
-    : kind.moves ? answer(`/v1/sites/${encodeURIComponent(one.about.site ?? '')}`, 2_000) : null;
-  // The last one stays until there is one for another choice.
-  if (kind.plan && asked?.data) one.plan = asked.data;
-  const plan = one.plan;
-  if (plan) {
-    // What was seen first is what is agreed to.
-    one.epoch ||= plan.epoch;
-    if (!one.to && asked?.data) one.best = plan.to;
-  }
-  const ready = one.reason.trim() && (!kind.typed || one.typed === name) && (!kind.plan || (asked?.data?.accepted && plan.epoch === one.epoch)) && (!kind.moves || asked?.data);
-  /** @param {'to' | 'reason' | 'typed' | 'hours' | 'parallel'} field */
-  const change = field => event => { one[field] = event.target.value; draw(); };
-  const where = one.about.site ? sitePath(one.about.site) : kind.plan || one.action === 'drill' ? groupPath(one.about.group ?? '') : '';
-  return html`<div class="shade"><form class="dialog" role="dialog" aria-modal="true" aria-labelledby="act" @submit=${send} @keydown=${event => event.key === 'Escape' && close()}>
-    <h2 id="act">${kind.title}: ${name}</h2>
-    ${one.said ? html`<p class="summary" role="status">${one.said}</p>
-      <p>${one.accepted && where ? html`<a href=${where} @click=${close}>See how it goes</a>` : nothing}</p>
-      <p class="acts"><button type="button" @click=${close}>Close</button></p>`
-    : html`
-      ${kind.does ? html`<p>${kind.does}</p>` : plan ? planned(plan, one, change('to'))
-        : !asked?.data ? html`<p>${asked?.error ?? 'Asking what would happen …'}</p>` : html`<p class="summary">${sitePlan(asked.data, kind.moves ?? '')}</p>`}
-      ${kind.moves ? html`<label>Groups on the move at the same time <input type="number" min="1" max="100" .value=${one.parallel} @input=${change('parallel')} required></label>` : nothing}
-      ${kind.lasts ? html`<label>Ends by itself after so many hours (empty: never) <input type="number" min="1" max="720" .value=${one.hours} @input=${change('hours')}></label>` : nothing}
-      <label>Reason, for the switch log <input id="reason" .value=${one.reason} @input=${change('reason')} maxlength="500" autocomplete="off" required></label>
-      ${kind.typed ? html`<label>Type <b>${name}</b> to go on <input id="typed" .value=${one.typed} @input=${change('typed')} autocomplete="off" required></label>` : nothing}
-      <p class="todo">The same in a terminal: <code>${command(one)}</code></p>
-      <p class="acts"><button type="button" @click=${close}>Cancel</button>
-        <button class="go ${kind.typed ? 'danger' : ''}" ?disabled=${!ready || one.sent}>${one.sent ? 'Sent …' : `${kind.title}: ${name}${plan?.to ? ` to ${plan.to}` : ''}`}</button></p>`}
-  </form></div>`;
+  const name = object(one) || (['pause', 'resume'].includes(one.action) ? 'the whole fleet' : '');
+  const title = ACTS[one.action].title + (name && `: ${name}`) + (one.about.member ? ` of ${one.about.group}` : '');
+  return html`<div class="shade"><div class="dialog" role="dialog" aria-modal="true" aria-labelledby="act">
+    <form @submit=${event => { event.preventDefault(); send(one); }}><h2 id="act">${title}</h2>
+    ${one.result ? answered(one, one.result) : ACTS[one.action].does || ACTS[one.action].plan || ACTS[one.action].moves ? asking(one, title) : html`<p role="status">Sent …</p>`}</form></div></div>`;
 }

@@ -1,90 +1,144 @@
 // @ts-check
 import {html, nothing, render} from './lit-html.js';
-import {answer, askAgain, drawn, whenChanged} from './answers.js';
-import {masterMark, moment} from './words.js';
+import {askAgain, drawn, me, outdated, picture, request, stale, whenChanged} from './answers.js';
+import {count, given, groupPath, masterMark, moment, span} from './words.js';
 import {acting, close, dialog} from './act.js';
+import {address, closeCopy, copyButton, copyByHand, pageText} from './share.js';
 import {fleet} from './fleet.js';
 import {group} from './group.js';
-import {oneSwitch, switches} from './switches.js';
-import {endpoints, masters, names} from './others.js';
+import {oneSwitch} from './switch.js';
+import {switches} from './switches.js';
+import {names} from './names.js';
+import {endpoints} from './endpoints.js';
+import {masters} from './masters.js';
 import {drills, reports} from './reports.js';
 import {site, sites} from './sites.js';
 
-const OLD_SECONDS = 4;
-const HIDDEN_OLD_SECONDS = 90;
+const OLD_MILLIS = 3_000;
+const HIDDEN_OLD_MILLIS = 90_000;
+const NEW_LEADER_MILLIS = 60_000;
 /** The views, by their place in the address, each with the key that leads there after a g. */
 const PAGES = {
   '': {name: 'Fleet', key: 'f', show: fleet},
   switches: {name: 'Switches', key: 's', show: switches},
-  sites: {name: 'Sites', key: 'i', show: picture => sites(picture.data)},
+  sites: {name: 'Sites', key: 'i', show: sites},
   dns: {name: 'DNS', key: 'd', show: names},
   endpoints: {name: 'Endpoints', key: 'e', show: endpoints},
   masters: {name: 'Masters', key: 'm', show: masters},
-  drills: {name: 'Drills', key: 'p', show: picture => drills(picture.data)},
+  drills: {name: 'Drills', key: 'p', show: drills},
   reports: {name: 'Reports', key: 'r', show: reports},
 };
 /** The place in the address, below /console/. */
 const place = () => location.pathname.replace(/^\/console\/?/, '').split('/').filter(Boolean).map(decodeURIComponent);
 
-/** @param {import('./answers.js').Answer} picture */
-function view(picture) {
+/** When the page was hidden or shown last: a hidden page asks seldom, and a page that is seen again needs a moment. */
+let seen = 0;
+
+/** Whether no answer has come for too long. */
+export const old = () => picture().at > 0 && Date.now() - Math.max(picture().at, seen) >= (document.hidden ? HIDDEN_OLD_MILLIS : OLD_MILLIS);
+
+/** Whether the page shows too little to act on. */
+export const unreliable = () => old() || !picture().data?.leader;
+
+/** Who leads, as this page has seen it, and since when; 0 if it was so when the page was opened. */
+const lead = {leader: /** @type {string | null} */ (null), sinceMillis: 0};
+
+/** Whether the page was opened at the start page, and hasn't shown anything yet. */
+let arriving = !place().length && !location.search;
+
+function view() {
   const [page = '', name, part, epoch] = place();
   if (page === 'groups' && name) return part === 'switches' && epoch ? oneSwitch(name, epoch) : group(name);
   if (page === 'sites' && name) return site(name);
-  return Object.hasOwn(PAGES, page) ? PAGES[page].show(picture) : html`<h1>There is no page '${page}'</h1>`;
+  return Object.hasOwn(PAGES, page) ? PAGES[page].show() : html`<h1>There is no page '${page}'</h1>`;
 }
 
-/** What a reader must know before anything else on the page. @param {import('./answers.js').Answer} picture @param {number} age @param {boolean} old */
-function band(picture, age, old) {
-  if (old) {
-    const others = picture.data.masters.filter(master => master.admin && master.admin !== location.host);
-    return html`<p class="band" role="alert">${location.host} hasn't answered for ${age} s. What you see is from ${moment(picture.at)} UTC.
-      ${others.length ? 'Ask another master: ' : nothing}${others.map(master => html`<a href="${location.protocol}//${master.admin}${location.pathname}">${master.name}</a> `)}</p>`;
+/** @param {any} status */
+function noAnswer(status) {
+  const others = status.masters.filter(master => master.admin && master.admin !== location.host);
+  const down = status.groups.filter(one => one.state === 'down').length;
+  return html`<p class="band" role="alert">${location.host} hasn't answered for ${Math.round((Date.now() - picture().at) / 1_000)} s. What you see is from ${moment(status.wallMillis)} UTC.
+    ${down ? `${count(down, 'group')} took no writes then. Other databases` : 'Databases'} write on without masters while their agents permit it.
+    ${others.length ? 'Ask another master: ' : nothing}${others.map(master => html`<a href="${location.protocol}//${master.admin}${location.pathname}${location.search}">${master.name}</a> `)}</p>`;
+}
+
+/** @param {any} status */
+function noLeader(status) {
+  const lost = status.masters.filter(master => master.state === 'unreachable').map(master => master.name);
+  return html`<p class="band" role="alert">No leader${lead.sinceMillis ? ` for ${span(status.wallMillis - lead.sinceMillis)}` : ''}, so no switch can happen.
+    ${2 * lost.length < status.masters.length ? 'A new one is being elected.' : `There is no quorum: bring back ${lost.join(' or ')}. Each primary writes until its lease ends, and longer while the agents of its replicas permit it.`}
+    This is what ${status.answeredBy} knows by itself.</p>`;
+}
+
+/** What a reader must know before anything else on the page. @param {any} status */
+function band(status) {
+  if (!status) return nothing;
+  // A follower believes in a leader that has just died until its election timer runs out. That it answers by itself tells more.
+  if (status.answeredBy !== status.leader) status.leader = '';
+  if (lead.leader !== status.leader) Object.assign(lead, {sinceMillis: lead.leader === null ? 0 : status.wallMillis, leader: status.leader});
+  if (old()) return noAnswer(status);
+  if (!status.leader) return noLeader(status);
+  return html`${status.wallMillis - lead.sinceMillis < NEW_LEADER_MILLIS ? html`<p class="band news" role="status">${status.leader} leads since ${moment(lead.sinceMillis)} UTC.</p>` : nothing}
+    ${outdated() ? html`<p class="band news" role="status">This master serves another version of the console. <button @click=${() => location.reload()}>Reload</button></p>` : nothing}`;
+}
+
+let refused = '';
+
+/** @param {string} token empty to log out */
+async function session(token) {
+  try {
+    const response = await request('/v1/session', {token});
+    refused = response.ok ? '' : (await response.json()).sentence;
+  } catch {
+    refused = 'No master answers.';
   }
-  return picture.data && !picture.data.leader
-    ? html`<p class="band" role="alert">The masters have no leader, so no switch can happen now. ${picture.data.answeredBy} tells what it knows itself.</p>`
-    : nothing;
-}
-
-/** @param {SubmitEvent} event */
-async function logIn(event) {
-  event.preventDefault();
-  const form = /** @type {HTMLFormElement} */ (event.target);
-  const response = await fetch('/v1/session', {
-    method: 'POST', headers: {'X-HA-Arbiter': '1'}, body: JSON.stringify({token: form.token.value.trim()})});
-  refused = response.ok ? '' : (await response.json()).sentence;
-  form.reset();
   askAgain();
   draw();
 }
-let refused = '';
 
-/** @param {import('./answers.js').Answer} picture */
-const login = picture => html`<form class="login" @submit=${logIn}><h1>Log in</h1>
+/** @param {SubmitEvent} event */
+function logIn(event) {
+  event.preventDefault();
+  const form = /** @type {HTMLFormElement} */ (event.target);
+  session(form.token.value.trim());
+  form.reset();
+}
+
+const login = () => html`<form class="login" @submit=${logIn}><h1>Log in</h1>
   <p>Paste your token. If you have imported a certificate, the browser offers it by itself.</p>
   <label>Token <input name="token" type="password" autocomplete="off" required></label> <button>Log in</button>
-  <p role="alert">${refused || (picture.status === 403 ? picture.error : '')}</p></form>`;
+  <p role="alert">${refused || (picture().status === 403 ? picture().error : '')}</p></form>`;
 
 function page() {
+  const {data: status, status: code, at: answeredAt} = picture();
+  if (arriving && status) {
+    arriving = false;
+    if (status.groups.length === 1 && !place().length) history.replaceState(null, '', groupPath(status.groups[0].name));
+  }
   const [at = ''] = place();
-  const picture = answer('/v1/status', 1_000);
-  const status = picture.data;
-  const age = Math.round((Date.now() - picture.at) / 1_000);
-  // A hidden page asks seldom, and a page that is seen again needs a moment.
-  const old = picture.at > 0 && Date.now() - Math.max(picture.at, seen) >= 1_000 * (document.hidden ? HIDDEN_OLD_SECONDS : OLD_SECONDS);
-  const down = status?.groups.filter(one => one.state === 'down').length ?? 0;
-  document.title = `${down && !old ? `✕ ${down} · ` : ''}${place().slice(1).join(' ') || (Object.hasOwn(PAGES, at) ? PAGES[at].name : PAGES[''].name)} · HA Arbiter`;
+  const who = me();
+  const notice = band(status);
+  const shown = code === 401 || code === 403 ? login() : view();
+  const behind = !unreliable() && stale();
+  const down = old() ? 0 : status?.groups.filter(one => one.state === 'down').length;
+  document.title = `${down ? `✕ ${down} · ` : ''}${place().slice(1).join(' ') || (Object.hasOwn(PAGES, at) ? PAGES[at].name : PAGES[''].name)} · HA Arbiter`;
   return html`
-    <header>
-      <a class="brand" href="/console/">HA Arbiter <b>${status?.cluster}</b></a>
-      <nav aria-label="Views">${Object.entries(PAGES).map(([path, {name}]) => html`<a href="/console/${path}" aria-current=${path === at || (!path && at === 'groups') ? 'page' : nothing}>${name}</a>`)}</nav>
-      <form role="search" @submit=${find}><input id="find" type="search" aria-label="Find a group" placeholder="Find a group  /" autocomplete="off"></form>
-      <ul class="masters" aria-label="Masters">${status?.masters.map(master => html`<li class=${master.state} title="${master.state} ${master.detail}">${masterMark(master)}${master.name}</li>`)}</ul>
-      <span class="age">${old ? `${age} s old` : picture.at ? 'live' : 'asking'}</span>
+    <header ?inert=${acting()}>
+      <div class="top">
+        <a class="brand" href="/console/">HA Arbiter <b>${status?.cluster}</b></a>
+        <nav aria-label="Views">${Object.entries(PAGES).map(([path, {name}]) => html`<a href="/console/${path}" aria-current=${path === at || (!path && at === 'groups') ? 'page' : nothing}>${name}</a>`)}</nav>
+        <form role="search" @submit=${find}><input id="find" type="search" aria-label="Find a group" placeholder="Find a group  /" autocomplete="off"></form>
+        <ul class="masters" aria-label="Masters">${status?.masters.map(master => html`<li class=${master.state} title="${master.state} ${master.detail}">${masterMark(master)}${master.name}</li>`)}</ul>
+        <span class="age">${old() ? `${Math.round((Date.now() - answeredAt) / 1_000)} s old` : answeredAt ? 'live' : 'asking'}</span></div>
+      ${notice}
+      ${behind ? html`<p class="band" role="alert">A part of this page is ${span(Date.now() - behind.at)} old: ${behind.error}</p>` : nothing}
     </header>
-    ${band(picture, age, old)}
-    <main tabindex="-1" ?inert=${acting() && !old} class=${old ? 'old' : ''}>${picture.status === 401 || picture.status === 403 ? login(picture) : view(picture)}</main>
-    ${old ? nothing : dialog()}${keys ? help() : nothing}`;
+    <main tabindex="-1" ?inert=${acting()} class=${old() ? 'old' : ''}>${shown}</main>
+    ${status ? html`<footer ?inert=${acting()}>
+      <p class="acts">${copyButton('Copy link', address)} ${copyButton('Copy as text', pageText)} <button @click=${() => print()}>Print</button>
+        <span class="soft">${who?.name ? `${who.name}, ` : ''}${who?.role}</span> ${who?.session ? html`<button @click=${() => session('')}>Log out</button>` : nothing}</p>
+      <p class="printed">Printed at ${moment(status.wallMillis, 'day')} UTC from log index ${status.appliedIndex} of ${status.cluster}: ${address()}</p></footer>` : nothing}
+    ${dialog()}${copyByHand()}${keys ? help() : nothing}`;
 }
 
 /** @param {SubmitEvent} event */
@@ -92,23 +146,32 @@ function find(event) {
   event.preventDefault();
   const box = /** @type {HTMLInputElement} */ (document.getElementById('find'));
   const wanted = box.value.trim().toLowerCase();
-  const groups = answer('/v1/status', 1_000).data?.groups ?? [];
-  const hit = groups.find(one => one.name.toLowerCase() === wanted) ?? groups.find(one => one.name.toLowerCase().includes(wanted));
   if (!wanted) return;
-  go(hit ? `/console/groups/${encodeURIComponent(hit.name)}` : `/console/?find=${encodeURIComponent(wanted)}`);
+  const hits = picture().data?.groups.filter(one => one.name.toLowerCase().includes(wanted)) ?? [];
+  const hit = hits.length === 1 ? hits[0] : hits.find(one => one.name.toLowerCase() === wanted);
+  go(hit ? groupPath(hit.name) : `/console/?find=${encodeURIComponent(wanted)}`);
   box.value = '';
   box.blur();
 }
 
+/** Changes a part of the page's state, which stands in its address. @param {string} name @param {string} value */
+export function give(name, value) {
+  const query = new URLSearchParams(location.search);
+  value ? query.set(name, value) : query.delete(name);
+  history.replaceState(null, '', query.toString() ? `?${query}` : location.pathname);
+  draw();
+}
+
+/** A box that filters a list. @param {string} hint @param {number} found @param {number} all */
+export const filter = (hint, found, all) => html`<p class="filter"><input type="search" aria-label="Filter" placeholder=${hint} .value=${given('find')}
+  @input=${event => give('find', event.target.value)}> <span role="status">${found} of ${all}</span></p>`;
+
 let keys = false;
 
-const help = () => html`<aside class="keys"><h2>Keys</h2><dl><dt>/</dt><dd>find a group</dd>
+const help = () => html`<aside class="keys" aria-label="Keys"><h2>Keys</h2><dl><dt>/</dt><dd>find a group</dd><dt>j k</dt><dd>next, previous in a list</dd><dt>Enter</dt><dd>open</dd>
   ${Object.values(PAGES).map(({name, key}) => html`<dt>g ${key}</dt><dd>${name}</dd>`)}<dt>Esc</dt><dd>close</dd></dl></aside>`;
 
 let due = false;
-
-/** When the page was hidden or shown last. */
-let seen = 0;
 
 /** @type {(() => void)[]} */
 let after = [];
@@ -124,6 +187,7 @@ export function draw(then) {
     try {
       drawing = page();
     } catch (error) {
+      reportError(error);
       drawing = html`<p class="band" role="alert">This page can't be shown: ${error.message}. <a href="/console/">Fleet</a></p>`;
     }
     render(drawing, document.body);
@@ -144,6 +208,13 @@ function go(path) {
   scrollTo(0, 0);
 }
 
+/** Moves the focus to the first link of the next row, or of the one before. @param {1 | -1} step */
+function walk(step) {
+  const links = [...document.querySelectorAll('main :is(.list > li, tr, .row)')].map(row => row.querySelector('a')).filter(link => link !== null);
+  const at = links.findIndex(link => link === document.activeElement);
+  links[at < 0 ? 0 : at + step]?.focus();
+}
+
 document.addEventListener('click', event => {
   const link = event.target instanceof Element ? event.target.closest('a[href^="/console/"]') : null;
   if (link && event.button === 0 && !(event.ctrlKey || event.metaKey || event.shiftKey || event.altKey)) {
@@ -156,17 +227,23 @@ addEventListener('popstate', () => acting() ? close() : draw());
 let before = '';
 addEventListener('keydown', event => {
   const typing = document.activeElement instanceof HTMLElement && /INPUT|TEXTAREA|SELECT/.test(document.activeElement.tagName);
-  if (typing && event.key === 'Escape' && !acting()) document.activeElement.blur();
-  if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
-  if (event.key === '/') {
-    event.preventDefault();
-    document.getElementById('find')?.focus();
-  } else if (event.key === '?' || event.key === 'Escape') {
-    keys = event.key === '?' && !keys;
-    draw();
-  } else if (before === 'g') {
+  if (event.key === 'Escape') {
+    keys = false;
+    closeCopy();
+    acting() ? close() : typing && document.activeElement.blur();
+  }
+  if (typing || acting() || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (before === 'g') {
     const path = Object.keys(PAGES).find(each => PAGES[each].key === event.key);
     if (path !== undefined) go(`/console/${path}`);
+  } else if (event.key === '/') {
+    event.preventDefault();
+    document.getElementById('find')?.focus();
+  } else if (event.key === '?') {
+    keys = !keys;
+    draw();
+  } else if (event.key === 'j' || event.key === 'k') {
+    walk(event.key === 'j' ? 1 : -1);
   }
   before = event.key;
 });

@@ -1,127 +1,135 @@
 // @ts-check
 import {html, nothing} from './lit-html.js';
-import {answer} from './answers.js';
-import {draw} from './app.js';
-import {STATES, course, groupPath, moment, problems, rank, span, stateOf, told, took, waiting} from './words.js';
+import {button} from './act.js';
+import {answer, picture} from './answers.js';
+import {draw, filter, give, old} from './app.js';
+import {links} from './share.js';
+import {STATES, ago, count, course, given, groupLink, groupPath, moment, problems, rank, sitePath, span, stateOf, told, took, waiting} from './words.js';
 
 const ROW = 32;
 const ROWS_IN_SIGHT = 16;
 const ROWS_AROUND = 8;
 const MOST_CELLS = 2_500;
-const HEADS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Healthy', 'Lag', 'DNS'];
+const MOST_NEEDY = 5;
+/** So many groups with one cause are one line. */
+const MANY = 3;
+const HEADS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Well', 'Lag', 'DNS', 'Last proved'];
 
-/** The filter stands in the address, so that a link shows the same. */
-const wanted = () => new URLSearchParams(location.search).get('find') ?? '';
-
-/** @param {string} text */
-function find(text) {
-  history.replaceState(null, '', text ? `?find=${encodeURIComponent(text)}` : location.pathname);
-  document.querySelector('.window')?.scrollTo(0, 0);
-  draw();
-}
+/** The worst first, and of these the most important. @param {any} a @param {any} b */
+const byUrgency = (a, b) => rank(a.state) - rank(b.state) || a.priority - b.priority;
 
 /** @param {any} group @param {string} text */
 const matches = (group, text) => text === group.state
-  || `${group.name} ${group.engine} ${group.site} ${group.primary} ${group.primaryAddress}`.toLowerCase().includes(text.toLowerCase());
+  || `${group.name} ${group.engine} ${group.site} ${group.primary} ${group.primaryAddress} ${group.durability}`.toLowerCase().includes(text.toLowerCase());
 
-/** Whether it is bad, in one sentence. @param {any[]} groups */
-function headline(groups) {
-  const count = (...states) => groups.filter(group => states.includes(group.state)).length;
-  const down = count('down');
-  const switching = count('switching');
-  const adopted = groups.length - count('not-adopted');
-  if (!groups.length) return html`<h1>No group is known yet</h1>`;
-  if (!adopted) return html`<h1>No group is adopted yet</h1>`;
-  if (down) return html`<h1 class="down">${down} of ${adopted} ${adopted === 1 ? 'group' : 'groups'} ${down === 1 ? 'takes' : 'take'} no writes</h1>`;
-  if (switching) return html`<h1>${switching} of ${adopted} ${adopted === 1 ? 'group' : 'groups'} ${switching === 1 ? 'is' : 'are'} switching</h1>`;
-  return html`<h1>${adopted === 1 ? 'The group takes writes' : `All ${adopted} groups take writes`}</h1>`;
+/** Whether it is bad, in one sentence. An old picture speaks of the past. @param {any} status */
+function headline({groups, wallMillis}) {
+  const having = state => groups.filter(group => group.state === state).length;
+  const [down, switching, adopted] = [having('down'), having('switching'), groups.length - having('not-adopted')];
+  if (!adopted) return html`<h1>No group is ${groups.length ? 'adopted' : 'known'} yet</h1>`;
+  const takes = many => old() ? 'took' : many === 1 ? 'takes' : 'take';
+  const of = many => `${many} of ${count(adopted, 'group')}`;
+  const sentence = down ? `${of(down)} ${takes(down)} no writes`
+    : switching ? `${of(switching)} ${old() ? 'switched' : switching === 1 ? 'is switching' : 'are switching'}`
+    : `${adopted === 1 ? 'The group' : `All ${adopted} groups`} ${takes(adopted)} writes`;
+  return html`<h1 class=${down ? 'down' : ''}>${old() ? html`At ${moment(wallMillis)} ${sentence[0].toLowerCase()}${sentence.slice(1)}` : sentence}</h1>`;
 }
 
 /** @param {any[]} groups @param {string} text */
 const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).map(state => {
   const many = groups.filter(group => group.state === state).length;
+  const press = () => {
+    give('find', text === state ? '' : state);
+    draw(() => document.querySelector('.filter')?.scrollIntoView({block: 'center'}));
+  };
   return many
-    ? html`<li><button class="state ${state}" aria-pressed=${text === state} @click=${() => find(text === state ? '' : state)}>
-        ${STATES[state].mark} <b>${many}</b> ${many === 1 ? STATES[state].one : STATES[state].many}</button></li>`
+    ? html`<li><button class="state ${state}" aria-pressed=${text === state} @click=${press}>${STATES[state].mark} <b>${many}</b> ${many === 1 ? STATES[state].one : STATES[state].many}</button></li>`
     : nothing;
 })}</ul>`;
 
-/** @param {any} group */
-const needy = group => html`<li>
-  <a href=${groupPath(group.name)}><span class="state ${group.state}">${stateOf(group.state).mark}</span> ${group.name}</a>
-  ${told(group.problems[0] ?? stateOf(group.state).one)}
-  ${group.problems.slice(1).filter(each => each.startsWith('paused by ')).map(each => html`<span class="state paused">‖ ${told(each)}</span>`)}</li>`;
+/** The groups that need a person, those with one cause together: a silent site, or the same sentence about other names. @param {any[]} groups */
+function causes(groups) {
+  const cause = group => group.silentSites?.length ? `site ${group.silentSites[0]}` : (group.problems[0] ?? '').replaceAll(group.name, '').replace(/[\d.]+/g, '');
+  const needy = groups.filter(group => ['down', 'degraded', 'not-adopted'].includes(group.state)).sort(byUrgency);
+  return [...Map.groupBy(needy, group => `${group.state} ${cause(group)}`).values()].flatMap(alike => alike.length >= MANY ? [alike] : alike.map(group => [group]))
+    .sort((a, b) => byUrgency(a[0], b[0]));
+}
+
+/** @param {any[]} alike */
+function needy(alike) {
+  const [first] = alike;
+  const mark = html`<span class="state ${first.state}">${stateOf(first.state).mark}</span>`;
+  const sentence = first.problems[0] ?? stateOf(first.state).one;
+  const [site] = first.silentSites ?? [];
+  if (alike.length === 1) return html`<li><a href=${groupPath(first.name)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(sentence)}</li>`;
+  return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
+    ${told(`${first.name}, for one: ${sentence}`)}</li>`;
+}
 
 /** @param {any} one */
 const lastSwitch = one => html`<li>
   ${moment(one.startedWallMillis)}
   <a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>
   <span>${course(one)}</span>
-  <span class="number">${took(one)}</span>
+  <span class="number ${one.outcome === 'under-way' ? 'state switching' : ''}">${one.outcome === 'under-way' ? `➜ ${span(Math.max(0, picture().data.wallMillis - one.startedWallMillis))}` : took(one)}</span>
   <span class="cause">${one.cause}</span></li>`;
 
-/** One cell a group; the sites stand apart. @param {any[]} groups */
-function map(groups) {
-  const sites = [...new Set(groups.map(group => group.site))].sort();
-  return sites.map(site => html`<section class="site">
-    ${sites.length > 1 ? html`<h3>${site || 'no site'}</h3>` : nothing}
-    <div class="map">${groups.filter(group => group.site === site).map(group => html`<a class=${group.state} href=${groupPath(group.name)}
-      title="${group.name} ${stateOf(group.state).one}" aria-label="${group.name} ${stateOf(group.state).one}" tabindex="-1">${stateOf(group.state).mark}</a>`)}</div>
-  </section>`);
-}
+/** One cell a group; the sites stand apart. Keyboards and screen readers have the table. @param {any[]} groups */
+const map = groups => [...Map.groupBy(groups, group => group.site)].sort(([a], [b]) => a.localeCompare(b)).map(([site, here]) => html`<section class="site">
+  <h3>${site ? html`<a href=${sitePath(site)}>${site}</a>` : 'not adopted'} ${here.length}</h3>
+  <div class="map" aria-hidden="true">${here.map(group => html`<a class=${group.state} href=${groupPath(group.name)} title=${group.name} tabindex="-1" .textContent=${stateOf(group.state).mark}></a>`)}</div></section>`);
 
-/** @param {any} group @param {number} index */
-const row = (group, index) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
-  <span role="cell"><a href=${groupPath(group.name)}>${group.name}</a></span>
-  <span role="cell" class="state ${group.state}">${stateOf(group.state).mark} ${group.state}</span>
-  <span role="cell">${group.engine}</span>
-  <span role="cell">${group.primary}</span>
-  <span role="cell">${group.site}</span>
-  <span role="cell" class="number">${group.primaryAddress}</span>
-  <span role="cell" class="number">${group.epoch}</span>
-  <span role="cell" class="number">${group.healthyMembers}/${group.members}</span>
-  <span role="cell" class="number">${span(group.maxLagMillis)}</span>
-  <span role="cell">${group.names}</span></div>`;
+/** @param {any} group @param {number} index @param {number} nowMillis */
+const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
+  <span role="cell">${groupLink(group.name)}</span>
+  <span role="cell" class="state ${group.state}">${stateOf(group.state).mark} ${group.state === 'ok' ? 'well' : group.state}</span>
+  ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.healthyMembers}/${group.members}`, span(group.maxLagMillis), group.names,
+    group.proved ? ago(group.proved.wallMillis, nowMillis) : 'never'].map(cell => html`<span role="cell">${cell}</span>`)}</div>`;
 
-/** Only the rows in sight are in the page, however many groups there are. @param {any[]} groups */
-function table(groups) {
-  const scrolled = document.querySelector('.window')?.scrollTop ?? 0;
+/** Only the rows in sight are in the page, however many groups there are. @param {any[]} groups @param {number} nowMillis */
+function rows(groups, nowMillis) {
   const first = Math.max(0, Math.min(Math.floor(scrolled / ROW), groups.length - ROWS_IN_SIGHT) - ROWS_AROUND);
   const shown = groups.slice(first, first + ROWS_IN_SIGHT + 2 * ROWS_AROUND);
   return html`<div class="table" role="table" aria-label="Groups" aria-rowcount=${groups.length + 1}>
     <div role="rowgroup"><div class="row head" role="row">${HEADS.map(head => html`<span role="columnheader">${head}</span>`)}</div></div>
-    <div class="window" role="rowgroup" tabindex="0" aria-label="Rows" @scroll=${() => draw()}>
+    <div class="window" role="rowgroup" tabindex="0" aria-label="Rows" @scroll=${event => { scrolled = event.target.scrollTop; draw(); }}>
       <svg width="1" height=${first * ROW} aria-hidden="true"></svg>
-      ${shown.map((group, i) => row(group, first + i))}
+      ${shown.map((group, i) => row(group, first + i, nowMillis))}
       <svg width="1" height=${(groups.length - first - shown.length) * ROW} aria-hidden="true"></svg>
     </div></div>`;
 }
+let scrolled = 0;
 
-/** @param {import('./answers.js').Answer} picture */
-export function fleet(picture) {
-  if (!picture.data) return waiting(picture, 'the fleet');
-  const {groups} = picture.data;
-  const text = wanted();
-  const log = answer('/v1/log?limit=8', 3_000);
+const firstAgent = html`<p class="summary">An agent beside each database server makes its group known. On each host:</p>
+<pre>cp /etc/ha-arbiter/samples/ha-agent.yaml /etc/ha-arbiter/agent-NAME.yaml   # and fill it in
+ha-agent check --config /etc/ha-arbiter/agent-NAME.yaml
+systemctl enable --now ha-agent@NAME</pre>`;
+
+export function fleet() {
+  const status = picture().data;
+  const log = answer('/v1/log?limit=5', 3_000);
+  if (!status) return waiting(picture(), 'the fleet');
+  const {groups} = status;
+  if (!groups.length) return html`${headline(status)}${firstAgent}`;
+  if (!document.querySelector('.window')) scrolled = 0;
+  const text = given('find');
   const switches = log.data?.switches.filter(one => one.kind !== 'adoption') ?? [];
-  const unwell = groups.filter(group => ['down', 'degraded', 'not-adopted'].includes(group.state)).sort((a, b) => rank(a.state) - rank(b.state));
-  const found = groups.filter(group => matches(group, text)).sort((a, b) => rank(a.state) - rank(b.state));
+  const unwell = causes(groups);
+  const found = groups.filter(group => matches(group, text)).sort(byUrgency);
   return html`
-    ${headline(groups)}
-    ${counts(groups, text)}
-    ${problems(picture.data.problems)}
-    ${groups.length ? html`
-      <div class="two">
-        <section><h2>Needs a person</h2><ul class="list">
-          ${unwell.slice(0, 6).map(needy)}
-          ${unwell.length ? nothing : html`<li>Nothing.</li>`}
-          ${unwell.length > 6 ? html`<li>${unwell.length - 6} more stand first in the table below.</li>` : nothing}</ul></section>
-        <section><h2>Last switches</h2><ul class="list switches">
-          ${switches.map(lastSwitch)}
-          ${log.data && !switches.length ? html`<li>None yet.</li>` : nothing}</ul></section>
-      </div>
-      ${groups.length > 1 && groups.length <= MOST_CELLS ? html`<h2>Every group</h2>${map(groups)}` : nothing}
-      <p class="filter"><input type="search" aria-label="Filter the groups" placeholder="Filter by name, state, engine, site, address"
-        .value=${text} @input=${event => find(event.target.value)}> <span role="status">${found.length} of ${groups.length}</span></p>
-      ${table(found)}` : nothing}`;
+    ${headline(status)}
+    <div class="title">${counts(groups, text)}<p class="acts">${links({})}${button(status.pause ? 'resume' : 'pause', {}, status.pause ? 'Resume the fleet' : 'Pause the fleet')}</p></div>
+    ${problems(status.problems)}
+    <div class="two">
+      <section><h2>Needs a person</h2><ul class="list needy">
+        ${unwell.slice(0, MOST_NEEDY).map(needy)}
+        ${unwell.length ? nothing : html`<li class="soft">Nothing.</li>`}
+        ${unwell.length > MOST_NEEDY ? html`<li class="soft">${unwell.slice(MOST_NEEDY).flat().length} more stand first in the table below.</li>` : nothing}</ul></section>
+      <section><h2>Under way and last switches</h2><ul class="list switches">
+        ${switches.map(lastSwitch)}
+        ${log.data && !switches.length ? html`<li class="soft">None yet.</li>` : nothing}</ul></section>
+    </div>
+    ${groups.length > 1 && groups.length <= MOST_CELLS ? html`<h2>Every group, by the site of its primary</h2>${map(groups)}` : nothing}
+    ${filter('Filter by name, state, engine, site, address', found.length, groups.length)}
+    ${rows(found, status.wallMillis)}`;
 }

@@ -1,8 +1,11 @@
 // @ts-check
 import {html, nothing, svg} from './lit-html.js';
 import {button} from './act.js';
-import {answer} from './answers.js';
-import {course, groupPath, moment, problems, span, stateOf, took, waiting} from './words.js';
+import {answer, picture} from './answers.js';
+import {old} from './app.js';
+import {groupNames} from './names.js';
+import {links} from './share.js';
+import {advises, ago, course, groupLink, groupPath, moment, problems, span, stateOf, table, told, took, waiting} from './words.js';
 
 const COLUMN = 250;
 const WIDE = 220;
@@ -48,58 +51,90 @@ function topology(members) {
   </svg>`;
 }
 
-/** @param {any} group @param {any} member */
+/** The acts on one member, folded: a row of five buttons for each would bury the figures. @param {any} group @param {any} member */
 function ofMember(group, member) {
-  if (!group.epoch || member.role === 'primary') return nothing;
-  const fenced = member.problems.some(each => each.includes('hactl unfence '));
-  const about = {group: group.name, member: member.name};
-  return html`${button(fenced ? 'unfence' : 'fence', about)} ${member.role === 'away' ? button('rebuild', about) : nothing}`;
+  const about = {group: group.name, member: member.name, epoch: group.epoch};
+  if (member.role === 'primary' && group.phase === 'steady') return nothing;
+  const replica = group.epoch && !['primary', 'none'].includes(member.role);
+  const workedOn = advises(group.problems, `downtime ${group.name} ${member.name} --end`);
+  return html`<details class="more"><summary aria-label="Acts on ${member.name}">Acts</summary><div>${button('promote', about)}${replica ? html`
+    ${button(workedOn ? 'end-downtime' : 'start-downtime', about)}${button(member.role === 'fenced' ? 'unfence' : 'fence', about)}${button('rebuild', about)}${button('remove-member', about)}` : nothing}</div></details>`;
 }
 
-/** @param {any} group @param {string} unit */
-const table = (group, unit) => html`<div class="wide"><table><caption>Members</caption>
-  <tr><th>Member</th><th>Site</th><th>Role</th><th>State</th><th>Version</th><th class="number">Lag</th><th class="number">${unit} behind</th><th class="number">To apply</th><th class="number">Heard</th><th></th></tr>
-  ${group.members.map(member => html`<tr><td>${member.name}</td><td>${member.site}</td><td>${member.role}</td><td class="state ${looks(member)}">${MARKS[looks(member)]}${member.state}</td>
-    <td>${member.version}</td><td class="number">${span(member.lagMillis)}</td><td class="number">${member.transactionsBehind < 0 ? '–' : member.transactionsBehind}</td>
-    <td class="number">${member.transactionsToApply < 0 ? '–' : member.transactionsToApply}</td><td class="number">${span(member.heardMillisAgo)} ago</td><td class="acts">${ofMember(group, member)}</td></tr>`)}</table></div>`;
+/** @param {number} many negative where it isn't known */
+const figure = many => many < 0 ? '–' : many;
+
+/** @param {any} group */
+const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writes', 'Version', '#Lag', `#${group.unit || 'Transactions'} behind`, '#To apply', '#Heard', '#Lease', 'Acts'],
+  group.members.map(member => [
+    html`${member.name} ${links({member: member.name, group: group.name, site: member.site})}`, member.site, member.role,
+    html`<span class="state ${looks(member)}">${MARKS[looks(member)]}${member.state}</span>`, member.state === 'silent' ? '?' : member.writable ? 'yes' : 'no', member.version,
+    span(member.state === 'silent' ? -1 : member.lagMillis),
+    figure(member.transactionsBehind), figure(member.transactionsToApply), member.heardMillisAgo < 0 ? 'never' : `${span(member.heardMillisAgo)} ago`,
+    member.leaseEndsMillis > 0 ? span(member.leaseEndsMillis) : '–', ofMember(group, member)]));
 
 /** What a pause is of. @param {string} scope as hactl resume names it */
 const ofPause = scope => scope === '--fleet' ? {} : scope.startsWith('--site ') ? {site: scope.slice(7)} : {group: scope};
 
-/** @param {any} names */
-const dns = names => html`<h2>DNS names</h2>
-  ${names.wanted.length ? html`<table><tr><th>Name</th><th>Leads to</th><th class="number">TTL</th></tr>
-    ${names.wanted.map(name => html`<tr><td>${name.name}</td><td>${name.addresses.join(', ')}</td><td class="number">${name.ttlSeconds} s</td></tr>`)}</table>
-    <ul class="plain">${names.servers.map(server => html`<li>${server.server} ${server.state}${server.detail ? `: ${server.detail}` : ''}</li>`)}</ul>`
-    : html`<p>The arbiter keeps no names for it.</p>`}`;
+/** @param {any} one @param {any} why */
+function acts(one, why) {
+  const about = {group: one.name, epoch: one.epoch};
+  return html`<div class="title"><p class="acts">${button('switchover', about)}${one.scheduled ? button('cancel-switchover', about) : nothing}
+    ${one.pause ? button('resume', ofPause(one.pause.scope)) : button('pause', about)}${button('drill', about)}
+    ${advises([...one.problems, ...why?.protections ?? []], 'ack') ? button('ack', about) : nothing}${links({group: one.name})}</p>
+    <p class="acts">${one.settings?.policy.drills === 'kill' ? button('drill-kill', about) : nothing}${button('failover', about)}</p></div>`;
+}
+
+/** @param {any} one */
+function settings({name, settings: {policy, classes}, durability}) {
+  const about = {group: name};
+  const values = {durability: policy.durability, lag: String(policy.maxLagMillis || ''), priority: String(policy.priority), drills: policy.drills};
+  return html`<h2>Settings</h2><p>${durability}; priority ${policy.priority}; drills: ${policy.drills}</p>
+    ${classes?.length ? table('Traffic classes', ['Traffic class', 'Leads to', 'Acts'], classes.map(each => [each.name, each.pins.join(', ') || each.follows, button('remove-class', {...about, name: each.name})])) : nothing}
+    <p class="acts">${button('set-policy', {...about, values})}${button('set-class', about)}${button('forget-group', about)}</p>`;
+}
+
+/** @param {string} name @param {any} log */
+const switches = (name, log) => html`<h2>Switches</h2><ul class="list switches">${log?.switches.map(each => html`<li>${moment(each.startedWallMillis, 'day')}
+  <a href=${groupPath(name, 'switches', each.epoch)}>${each.kind}</a><span>${course(each)}</span><span class="number">${took(each)}</span></li>`)}</ul>`;
+
+/** A name that no group has: the nearest names, and the log of a group that was forgotten. @param {string} name @param {any} log */
+function unknown(name, log) {
+  const pairs = text => [...text.toLowerCase()].map((_, i, all) => all.slice(i, i + 2).join(''));
+  const wanted = new Set(pairs(name));
+  const near = (picture().data?.groups ?? []).map(each => ({name: each.name, shared: pairs(each.name).filter(pair => wanted.has(pair)).length}))
+    .sort((a, b) => b.shared - a.shared).slice(0, 5);
+  return log?.switches.length
+    ? html`<h1>${name} was forgotten</h1>${switches(name, log)}`
+    : html`<h1>There is no group '${name}'</h1>${near.length ? html`<h2>The nearest names</h2><ul class="list">${near.map(each => html`<li>${groupLink(each.name)}</li>`)}</ul>` : nothing}`;
+}
 
 /** @param {string} name */
 export function group(name) {
   const path = `/v1/groups/${encodeURIComponent(name)}`;
   const asked = answer(path, 1_000);
-  const {data: why} = answer(`${path}/why`, 3_000);
   const {data: log} = answer(`/v1/log?group=${encodeURIComponent(name)}&limit=10`, 3_000);
+  if (asked.status === 404) return unknown(name, log);
+  const {data: why} = answer(`${path}/why`, 3_000);
   const one = asked.data;
   if (!one) return waiting(asked, name);
   const {mark, one: is} = stateOf(one.state);
+  const nowMillis = picture().data?.wallMillis ?? Date.now();
   const proved = why?.proved;
   return html`
-    <h1 class=${one.state}>${mark} ${one.name} <small>${one.engine}, ${is}, epoch ${one.epoch}${one.durability ? `, ${one.durability}` : ''}</small></h1>
+    <h1 class=${one.state}>${old() ? html`At ${moment(nowMillis)}: ` : nothing}${mark} ${one.name} ${is} <small>${one.engine}, epoch ${one.epoch}${one.settings ? `, ${one.settings.policy.durability}` : ''}</small></h1>
     <p class="summary">${why?.summary}</p>
-    ${one.phaseDetail ? html`<p class="summary">${one.phaseDetail}</p>` : nothing}
+    ${one.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', one.epoch)}>For ${span(one.phaseMillis)}</a>: ${one.phaseDetail}</p>` : nothing}
+    ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.atWallMillis, 'day')} UTC by ${one.scheduled.by}: ${one.scheduled.reason}</p>` : nothing}
     ${problems(one.problems)}
-    ${one.epoch ? html`<p class="acts">${button('switchover', {group: name})} ${one.pause ? one.pause.scope ? button('resume', ofPause(one.pause.scope)) : nothing : button('pause', {group: name})} ${button('drill', {group: name})}
-      ${[...one.problems, ...why?.protections ?? []].some(each => each.includes('hactl ack ')) ? button('ack', {group: name}) : nothing} ${button('failover', {group: name})}</p>` : nothing}
-    ${one.members.length ? topology(one.members) : nothing}
-    ${table(one, one.unit || 'Transactions')}
+    ${one.epoch ? acts(one, why) : one.expected ? html`<p class="acts">${button('forget-group', {group: name})}</p>` : nothing}
+    ${one.members.length ? html`<div class="wide" tabindex="0" role="region" aria-label="Topology">${topology(one.members)}</div>` : nothing}
+    ${members(one)}
     <div class="two">
-      <section><h2>What a failure would lead to</h2><ul class="plain">${why?.protections.map(each => html`<li>${each}</li>`)}
-        <li>${proved ? html`Last switched ${moment(proved.wallMillis, 'day')}, within ${span(proved.durationMillis)}.` : 'No switch of the last year proves that another member can take over.'}</li></ul>
-        ${dns(one.names)}</section>
-      <section><h2>Switches</h2><ul class="list switches">${log?.switches.map(each => html`<li>${moment(each.startedWallMillis, 'day')}
-        <a href=${groupPath(name, 'switches', each.epoch)}>${each.kind}</a><span>${course(each)}</span>
-        <span class="number">${took(each)}</span></li>`)}</ul></section>
-    </div>
-    <details><summary>What each rule says now</summary><div class="wide"><table><tr><th>Rule</th><th>Says</th><th>Because</th></tr>
-      ${why?.rules.map(rule => html`<tr><td title=${rule.does}>${rule.rule}</td><td>${rule.outcome}</td><td>${rule.sentence}</td></tr>`)}</table></div></details>`;
+      <section><h2>What it could bear now</h2><ul class="list">
+        <li>${proved ? `last proved ${ago(proved.wallMillis, nowMillis)}, in ${span(proved.durationMillis)}` : 'no switch of the last year proves that another member can take over'}</li>
+        ${why?.protections.map(each => html`<li>${told(each)}</li>`)}</ul></section>
+      <section>${switches(name, log)}<h2>DNS names</h2>${groupNames(one.names)}${one.settings ? settings(one) : nothing}</section></div>
+    <details><summary>What each rule says now</summary>
+      ${table('Rules', ['Rule', 'Says', '~Because'], why?.rules.map(rule => [html`<span title=${rule.does}>${rule.rule}</span>`, rule.outcome, rule.sentence]) ?? [])}</details>`;
 }

@@ -1,54 +1,67 @@
 // @ts-check
 import {html, nothing} from './lit-html.js';
-import {button} from './act.js';
-import {answer} from './answers.js';
-import {groupPath, moment, sitePath, waiting} from './words.js';
+import {atOnce, button} from './act.js';
+import {answer, picture} from './answers.js';
+import {links} from './share.js';
+import {MOST_ROWS, count, groupLink, leftOut, moment, sitePath, span, table, waiting} from './words.js';
 
 const STAGES = {'': '', leaving: 'Its groups leave', stopped: 'No further group leaves', returning: 'Its groups come back', return_stopped: 'No further group comes back'};
-
-/** @param {number} many @param {string} word */
-const groups = (many, word) => `${many} ${many === 1 ? 'group' : 'groups'} ${word}`;
+const MOST_NAMED = 3;
 
 /** What moving the groups of a site would do. @param {any} site @param {string} state that of the groups to be moved */
 export function sitePlan(site, state) {
   const all = site.groups.filter(move => move.state === state);
-  const able = all.filter(move => !move.problem);
-  if (!all.length) return 'No group has to be moved.';
-  return `${groups(able.length, 'would move')}. ${all.length > able.length
-    ? `${all.length - able.length} can't, and would stay: the table of the site begins with them.` : 'None would stay behind.'}`;
+  const [able, stay] = [all.filter(move => !move.problem), all.filter(move => move.problem)];
+  if (!all.length) return html`<p class="summary">No group has to be moved.</p>`;
+  const moved = new Set(able.map(move => move.group));
+  const before = (picture().data?.groups ?? []).filter(group => moved.has(group.name) && group.proved?.kind === 'switchover').map(group => group.proved.durationMillis);
+  const first = able.filter(move => move.priority === able[0].priority);
+  return html`<ul class="plain plan">
+    <li><b>${count(able.length, 'group')} would move</b>${able.length ? ': ' : ''}${[...Map.groupBy(able, move => move.toSite)].map(([to, moves]) => `${moves.length} to ${to}`).join(', ')}</li>
+    ${before.length ? html`<li>Their last planned switches took ${span(Math.min(...before))} to ${span(Math.max(...before))} each.</li>` : nothing}
+    ${first.length < able.length ? html`<li>Priority ${first[0].priority} goes first: ${count(first.length, 'group')}.</li>` : nothing}
+    <li>${stay.length ? html`<b class="state degraded">▲ ${stay.length} can't</b>: ${stay.slice(0, MOST_NAMED).map(move => `${move.group} (${move.problem})`).join(', ')}${stay.length > MOST_NAMED ? ', …' : ''}` : 'None would stay behind.'}</li></ul>`;
 }
 
-/** Every data centre. @param {any} status */
-export function sites(status) {
-  // A master of a version before doesn't tell them.
-  if (!status?.sites) return nothing;
+/** The groups of which no member in this site is heard. @param {string} site */
+const silent = site => picture().data?.groups.filter(group => group.silentSites?.includes(site)).length ?? 0;
+
+/** Every data centre. */
+export function sites() {
+  const status = picture().data;
+  if (!status) return waiting(picture(), 'the sites');
+  if (!status.sites.length) return html`<h1>No site is known yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
   const unwell = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
-  return html`<h1>${status.sites.length === 1 ? 'One site' : `${status.sites.length} sites`} <small>${groups(status.groups.length, 'in all')}</small></h1>
-    ${status.sites.length ? html`<div class="wide"><table><tr><th>Site</th><th class="number">Primaries</th><th class="number">Members</th><th class="number">Groups with problems</th><th>State</th><th></th></tr>
-      ${status.sites.map(site => html`<tr><td>${site.name ? html`<a href=${sitePath(site.name)}>${site.name}</a>` : 'no site'}</td><td class="number">${site.primaries}</td><td class="number">${site.members}</td>
-        <td class="number">${unwell(site.name)}</td><td>${[site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', ')}</td>
-        <td class="acts">${site.name ? html`${site.paused ? button('resume', {site: site.name}) : button('pause', {site: site.name})} ${site.primaries ? button('evacuate', {site: site.name}) : nothing}` : nothing}</td></tr>`)}</table></div>`
-      : html`<p>No group is adopted yet.</p>`}
-    <p class="acts">${status.pause ? button('resume', {}) : button('pause', {})} <span class="soft">the whole fleet</span></p>`;
+  const unheard = status.sites.filter(site => silent(site.name)).map(site => site.name);
+  return html`<h1 class=${unheard.length ? 'degraded' : ''}>${unheard.length ? `Members in ${unheard.join(' and ')} aren't heard` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} heard`}</h1>
+    ${table('Sites', ['Site', '#Primaries', '#Members', '#Primaries with problems', '#Groups not heard there', 'State', 'Acts'], status.sites.map(site => [
+      html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, unwell(site.name), silent(site.name),
+      [site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', '),
+      html`${button(site.paused ? 'resume' : 'pause', {site: site.name})}${button('evacuate', {site: site.name})}`]))}`;
 }
 
-/** One of them: who would leave it, and who has. @param {string} name */
+/** One of them: which groups would leave it, and which have. @param {string} name */
 export function site(name) {
   const asked = answer(`/v1/sites/${encodeURIComponent(name)}`, 1_000);
   if (!asked.data) return waiting(asked, name);
   const {evacuation, pause, groups: moves} = asked.data;
+  const about = {site: name};
   const stays = move => move.state !== 'moving' && move.problem;
-  const sorted = [...moves].sort((a, b) => Number(!stays(a)) - Number(!stays(b)) || a.priority - b.priority || a.group.localeCompare(b.group));
-  const left = moves.filter(move => move.state === 'left').length;
-  const going = evacuation && ['leaving', 'returning'].includes(evacuation.stage);
-  return html`<p><a href="/console/sites">Sites</a></p>
-    <h1>${name} <small>${groups(moves.length - left, 'here')}${left ? `, ${left} elsewhere` : ''}</small></h1>
+  const sorted = [...moves].sort((a, b) => Number(!stays(a)) - Number(!stays(b)) || a.priority - b.priority);
+  const having = state => moves.filter(move => move.state === state).length;
+  const left = having('left');
+  const back = evacuation?.stage.startsWith('return');
+  const done = back ? moves.length - left : left;
+  const unheard = silent(name);
+  return html`<p class="crumbs"><a href="/console/sites">Sites</a> / ${name}</p>
+    <h1 class=${unheard ? 'degraded' : ''}>${name} has ${count(moves.length - left, 'primary', 'primaries')} <small>${unheard ? `▲ ${count(unheard, 'group')} with no member heard there` : ''}</small></h1>
     ${pause ? html`<p class="summary">‖ Paused by ${pause.by} since ${moment(pause.wallMillis, 'day')}: ${pause.reason}</p>` : nothing}
-    ${evacuation ? html`<p class="summary">${evacuation.stage === 'leaving' && left === moves.length ? 'All its groups have left' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.by} since ${moment(evacuation.wallMillis, 'day')}: ${evacuation.reason}</p>
-      <progress max=${moves.length} value=${evacuation.stage.startsWith('return') ? moves.length - left : left}></progress>` : html`<p class="summary">${sitePlan(asked.data, 'here')}</p>`}
-    <p class="acts">${going ? button('stop-evacuation', {site: name}) : nothing} ${evacuation?.stage === 'leaving' || left === moves.length ? nothing : button('evacuate', {site: name})}
-      ${evacuation ? html`${button('return', {site: name})} ${button('end-evacuation', {site: name})}` : nothing} ${pause ? button('resume', {site: name}) : button('pause', {site: name})}</p>
-    ${moves.length ? html`<div class="wide"><table><tr><th>Group</th><th class="number">Priority</th><th>Primary</th><th>Is</th><th>Would go to</th><th>Can't, because</th></tr>
-      ${sorted.map(move => html`<tr><td><a href=${groupPath(move.group)}>${move.group}</a></td><td class="number">${move.priority}</td><td>${move.primary}</td><td>${move.state}</td><td>${move.to || '–'}</td><td>${move.problem}</td></tr>`)}</table></div>
-    <p class="soft">An evacuation goes on when this page is closed.</p>` : nothing}`;
+    ${evacuation ? html`<p class="summary">${!back && left === moves.length ? 'All its groups have left' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.by} since ${moment(evacuation.wallMillis, 'day')}: ${evacuation.reason}</p>
+      <p class="progress"><progress aria-label="Groups moved" max=${moves.length || 1} value=${done}></progress> ${done} of ${moves.length}, ${having('moving')} on the move</p>
+      <p class="soft">It goes on when you leave this page.</p>` : html`<h2>An evacuation, if it began now</h2>${sitePlan(asked.data, 'here')}`}
+    <p class="acts">${['leaving', 'returning'].includes(evacuation?.stage) ? atOnce('stop-evacuation', about, 'stopped in the console') : button('evacuate', about)}
+      ${evacuation ? html`${button('return', about)}${button('end-evacuation', about)}` : nothing}${button(pause ? 'resume' : 'pause', about)}${links(about)}</p>
+    ${moves.length ? table('Groups', ['Group', '#Priority', 'Primary', 'Is', 'Would go to', "~Can't, because"],
+      sorted.slice(0, MOST_ROWS).map(move => [groupLink(move.group), move.priority, move.primary, move.state, move.to ? `${move.to}, ${move.toSite}` : '–', move.problem])) : nothing}
+    ${leftOut(moves.length, 'the fleet, filtered by this site, has all')}`;
 }

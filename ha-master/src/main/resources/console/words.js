@@ -10,12 +10,16 @@ export const STATES = {
   paused: {mark: '‖', one: 'is paused', many: 'are paused'},
   ok: {mark: '', one: 'is well', many: 'are well'},
 };
+const RANKS = Object.keys(STATES);
 
 /** @param {string} state */
 export const stateOf = state => STATES[state] ?? {mark: '?', one: state, many: state};
 
 /** @param {string} state */
-export const rank = state => Object.keys(STATES).indexOf(state);
+export const rank = state => RANKS.indexOf(state);
+
+/** A number with its noun: 1 group, 2 groups. @param {number} many @param {string} one @param {string} [more] */
+export const count = (many, one, more = `${one}s`) => `${many} ${many === 1 ? one : more}`;
 
 /** A time span for people. @param {number} ms negative where it isn't known */
 export function span(ms) {
@@ -28,29 +32,47 @@ export function span(ms) {
   return `${Math.round(ms / 86_400_000)} days`;
 }
 
+/** How long ago a moment was, by the clock of the answer that tells of it. @param {number} ms @param {number} nowMillis */
+export const ago = (ms, nowMillis) => nowMillis - ms < 100_000 ? `${Math.max(0, Math.round((nowMillis - ms) / 1_000))} s ago` : `${span(nowMillis - ms)} ago`;
+
 /** How long a switch took; how it stands, or has ended, where that isn't known. @param {any} one */
 export const took = one => one.durationMillis < 0 ? one.outcome : span(one.durationMillis);
 
-/** From whom to whom the primary moved. @param {{from: string, to: string}} one */
+/** From which member to which the primary moved. @param {{from: string, to: string}} one */
 export const course = one => `${one.from || 'nobody'} → ${one.to || '?'}`;
 
 /** A master's mark, as a part of its name. @param {any} master */
 export const masterMark = master => ({leader: '★ ', unreachable: '✕ '})[master.state] ?? '';
 
+/** @param {number} ms */
+export const iso = ms => new Date(ms).toISOString();
+
 /** A moment in UTC, with the local time as its title. @param {number} ms @param {'day' | 'time' | 'fine'} how */
 export function moment(ms, how = 'time') {
-  const iso = new Date(ms).toISOString();
-  const text = how === 'fine' ? iso.slice(11, 23) : how === 'time' ? iso.slice(11, 19) : `${iso.slice(0, 10)} ${iso.slice(11, 19)}`;
-  return html`<time datetime=${iso} title="${iso.replace('T', ' ')} (here: ${new Date(ms).toLocaleString()})">${text}</time>`;
+  const at = iso(ms);
+  const text = how === 'fine' ? at.slice(11, 23) : how === 'time' ? at.slice(11, 19) : `${at.slice(0, 10)} ${at.slice(11, 19)}`;
+  // Made on hover: a browser's first date in words takes longer than the rest of a page.
+  return html`<time datetime=${at} @mouseenter=${event => { event.target.title = `here: ${new Date(ms).toLocaleString()}`; }}>${text}</time>`;
 }
 
-/** The arbiter's sentences end with what to do, in brackets: the two are shown apart. @param {string} sentence */
-export function told(sentence) {
-  const at = sentence.endsWith(')') ? sentence.lastIndexOf(' (') : -1;
-  return at > 0
-    ? html`<span class="what">${sentence.slice(0, at)}</span> <span class="todo">${sentence.slice(at + 2, -1)}</span>`
-    : html`<span class="what">${sentence}</span>`;
+/** The arbiter's sentences end with what to do, in brackets. @param {string} sentence */
+function parts(sentence) {
+  let depth = 0;
+  for (let at = sentence.endsWith(')') ? sentence.length - 1 : 0; at > 0; at--) {
+    depth += sentence[at] === ')' ? 1 : sentence[at] === '(' ? -1 : 0;
+    if (!depth) return sentence[at - 1] === ' ' ? [sentence.slice(0, at - 1), sentence.slice(at + 1, -1)] : [sentence];
+  }
+  return [sentence];
 }
+
+/** A sentence, with what to do apart. @param {string} sentence */
+export function told(sentence) {
+  const [what, todo] = parts(sentence);
+  return html`<span class="what">${what}</span> ${todo ? html`<span class="todo">${todo}</span>` : nothing}`;
+}
+
+/** Whether one of the arbiter's sentences advises this command of hactl. @param {string[]} sentences @param {string} command */
+export const advises = (sentences, command) => sentences.some(each => each.includes(`hactl ${command} `));
 
 /** @param {string[]} sentences */
 export const problems = sentences => sentences.length
@@ -61,7 +83,33 @@ export const problems = sentences => sentences.length
 export const groupPath = (name, ...more) => ['/console/groups', encodeURIComponent(name), ...more].join('/');
 
 /** @param {string} name */
+export const groupLink = name => html`<a href=${groupPath(name)}>${name}</a>`;
+
+/** @param {string} name */
 export const sitePath = name => `/console/sites/${encodeURIComponent(name)}`;
+
+/** A part of the page's state, which stands in its address. @param {string} name */
+export const given = name => new URLSearchParams(location.search).get(name) ?? '';
+
+/**
+ * A table that scrolls sideways on a phone.
+ *
+ * @param {string} title for screen readers
+ * @param {string[]} heads a leading # marks a column of numbers, a leading ~ one of sentences; 'Acts' isn't shown
+ * @param {any[][]} rows
+ */
+export function table(title, heads, rows) {
+  const kind = i => heads[i] === 'Acts' ? 'acts' : ({'#': 'number', '~': 'prose'})[heads[i][0]] ?? '';
+  return html`<div class="wide" tabindex="0" role="region" aria-label=${title}><table>
+    <tr>${heads.map((head, i) => html`<th class=${kind(i)}><span class=${head === 'Acts' ? 'unseen' : ''}>${head.replace(/^[#~]/, '')}</span></th>`)}</tr>
+    ${rows.map(row => html`<tr>${row.map((cell, i) => html`<td class=${kind(i)}>${cell}</td>`)}</tr>`)}</table></div>`;
+}
+
+/** A table shows so many rows at most. */
+export const MOST_ROWS = 200;
+
+/** Says what a table leaves out. @param {number} all @param {string} where the rest is */
+export const leftOut = (all, where) => all > MOST_ROWS ? html`<p class="soft">${all - MOST_ROWS} more: ${where}.</p>` : nothing;
 
 /** What stands in the place of a view whose data isn't there. @param {{error: string | null}} answer @param {string} what */
 export const waiting = (answer, what) => html`<p class="wait" role="status">${answer.error ?? `Asking for ${what} …`}</p>`;

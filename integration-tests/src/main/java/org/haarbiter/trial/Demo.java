@@ -235,11 +235,11 @@ public final class Demo implements Callable<Integer> {
     }
 
     private static void keepRunning(Arena arena) throws InterruptedException {
-        say("everything is left running. Open " + console(arena) + ", or try, in another terminal:");
+        say("everything is left running until Ctrl-C. In another terminal you can try:");
         System.out.println("      export HA_MASTERS=" + arena.api().addresses());
         System.out.println("      scripts/hactl status");
         System.out.println("      scripts/hactl why " + Arena.GROUP);
-        say("Ctrl-C ends it");
+        say("the console: " + console(arena));
         // The lab's own shutdown hooks end the processes.
         new CountDownLatch(1).await();
     }

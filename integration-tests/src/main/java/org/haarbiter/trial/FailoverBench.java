@@ -161,7 +161,8 @@ public final class FailoverBench implements Callable<Integer> {
             all.add(strike(arena, arbiter, arbiter.word(), struck -> makeWhole(arena, struck)));
             if (watchers > 0) {
                 makeWhole(arena, all.get(0).last());
-                try (Watchers looking = new Watchers(arena, watchers)) {
+                try (Watchers looking = new Watchers(
+                        arena.masterNames().stream().map(arena::admin).toList(), Arena.GROUP, watchers)) {
                     String name = arbiter.word() + " and " + watchers + " watchers";
                     all.add(strike(arena, arbiter, name, struck -> makeWhole(arena, struck)));
                     System.out.println("the watchers got " + looking.answers() + " answers");

@@ -29,6 +29,11 @@ import picocli.CommandLine.Option;
 @Command(name = "fleet", mixinStandardHelpOptions = true, description = "Measures masters with many groups.")
 public final class FleetBench implements Callable<Integer> {
     private static final Duration LIMIT = Duration.ofMinutes(5);
+    private static final int ROUNDS = 3;
+
+    /** No part of a second, so that kills fall into every part of a picture. */
+    private static final int KILL_GAP_MILLIS = 370;
+
     private static final Pattern HEAP_USED =
             Pattern.compile("(?:def new|tenured) +generation.* used ([0-9]+)K|garbage-first heap.* used ([0-9]+)K");
 
@@ -50,6 +55,13 @@ public final class FleetBench implements Callable<Integer> {
     @Option(names = "--runs", defaultValue = "9", description = "of each command (default: ${DEFAULT-VALUE})")
     private int runs = 9;
 
+    @Option(
+            names = "--watchers",
+            paramLabel = "N",
+            description =
+                    "afterwards primaries are killed, a group each, while nobody, one console, and N people look: half of them by the console and half by hactl watch")
+    private int watchers;
+
     @Option(names = "--json", description = "the last line is one JSON object")
     private boolean json;
 
@@ -66,6 +78,11 @@ public final class FleetBench implements Callable<Integer> {
             System.err.println("--groups: " + groups + " (must be 1 to 2500: a master takes 10,000 agents); --masters: "
                     + masters + " (must be 1 or 3); --seconds: " + seconds + ", --runs: " + runs
                     + " (must be 1 or more)");
+            return CommandLine.ExitCode.USAGE;
+        }
+        if (watchers < 0 || watchers > 500 || (watchers > 0 && groups <= 3 * ROUNDS * runs)) {
+            System.err.println("--watchers: " + watchers + " (must be 0 to 500, and needs more than "
+                    + 3 * ROUNDS * runs + " groups with these --runs)");
             return CommandLine.ExitCode.USAGE;
         }
         Timing timing = Timing.Profile.valueOf(profile.toUpperCase(Locale.ROOT)).timing();
@@ -97,6 +114,9 @@ public final class FleetBench implements Callable<Integer> {
                 values.put("masters", measureMasters());
                 values.put("status_ms", time(api, "status"));
                 values.put("group_list_ms", time(api, "group", "list"));
+                if (watchers > 0) {
+                    watched(fleet);
+                }
             }
         } finally {
             for (ServerProcess process : processes) {
@@ -107,6 +127,45 @@ public final class FleetBench implements Callable<Integer> {
             System.out.println(new ObjectMapper().writeValueAsString(values));
         }
         return 0;
+    }
+
+    /** Rounds with none, one and all watchers take turns, since the machine's speed changes. */
+    private void watched(PretendedFleet fleet) throws IOException, InterruptedException {
+        int[] crowds = {0, 1, watchers};
+        double[][] outages = new double[crowds.length][ROUNDS * runs];
+        double[] processorSeconds = new double[crowds.length];
+        double[] wallSeconds = new double[crowds.length];
+        int group = 0;
+        for (int round = 0; round < ROUNDS; round++) {
+            for (int crowd = 0; crowd < crowds.length; crowd++) {
+                try (Watchers looking = new Watchers(endpoints(7301), "g0000", crowds[crowd])) {
+                    TimeUnit.SECONDS.sleep(2);
+                    long began = System.nanoTime();
+                    processorSeconds[crowd] -=
+                            ProcessFigures.processorSeconds(processes.get(0).pid());
+                    for (int run = 0; run < runs; run++) {
+                        outages[crowd][round * runs + run] = fleet.kill(++group)
+                                .orTimeout(LIMIT.toSeconds(), TimeUnit.SECONDS)
+                                .join();
+                        TimeUnit.MILLISECONDS.sleep(KILL_GAP_MILLIS);
+                    }
+                    processorSeconds[crowd] +=
+                            ProcessFigures.processorSeconds(processes.get(0).pid());
+                    wallSeconds[crowd] += (System.nanoTime() - began) / 1e9;
+                    if (crowds[crowd] > 0 && looking.answers() == 0) {
+                        throw new IOException("no watcher got an answer");
+                    }
+                }
+            }
+        }
+        for (int crowd = 0; crowd < crowds.length; crowd++) {
+            Spread.of(outages[crowd])
+                    .print(String.format(
+                            Locale.ROOT,
+                            "%3d watchers: m1 takes %3.0f %% of a core; killed until open",
+                            crowds[crowd],
+                            100 * processorSeconds[crowd] / wallSeconds[crowd]));
+        }
     }
 
     /** The masters' endpoints, each on an address of its own, so that no other test's ports are in the way. */

@@ -5,6 +5,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.link.LinkLoop;
 import org.haarbiter.settings.Timing;
@@ -32,9 +33,10 @@ final class PretendedFleet implements AutoCloseable {
             if (group % GROUPS_OF_ONE_ADDRESS == 0) {
                 loops.add(new LinkLoop(InetAddress.getByName("127.8.1." + (loops.size() + 1))));
             }
+            PretendedMember.Data data = new PretendedMember.Data();
             for (int number = 1; number <= MEMBERS; number++) {
                 members.add(new PretendedMember(
-                        group, number, MEMBERS, masters, timing, loops.get(group / GROUPS_OF_ONE_ADDRESS)));
+                        group, number, MEMBERS, data, masters, timing, loops.get(group / GROUPS_OF_ONE_ADDRESS)));
             }
         }
     }
@@ -53,6 +55,21 @@ final class PretendedFleet implements AutoCloseable {
             var unusedBeats = thread.scheduleAtFixedRate(
                     member::beat, micros, 1_000L * timing.heartbeatMillis(), TimeUnit.MICROSECONDS);
         }
+    }
+
+    /** Kills a group's first primary, and gives the ms until another member is open. */
+    CompletableFuture<Double> kill(int group) {
+        long began = System.nanoTime();
+        return CompletableFuture.supplyAsync(
+                        members.get(group * MEMBERS)::kill,
+                        loops.get(group / GROUPS_OF_ONE_ADDRESS).thread())
+                .thenCompose(reopened -> reopened)
+                .thenApply(nanos -> (nanos - began) / 1e6);
+    }
+
+    /** The members in a site fall silent for good. */
+    void lose(String site) {
+        members.stream().filter(member -> member.site().equals(site)).forEach(PretendedMember::close);
     }
 
     @Override

@@ -2,6 +2,9 @@ package org.haarbiter.trial;
 
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import org.haarbiter.link.LinkClient;
 import org.haarbiter.link.LinkClientListener;
@@ -31,8 +34,21 @@ import org.jspecify.annotations.Nullable;
  * thousandth of an agent, so one process can play thousands of members. Everything happens on the thread of its links.
  */
 final class PretendedMember implements LinkClientListener {
+    /** No site has the primary and another member, so a group bears the loss of its primary's site. */
+    private static final List<Integer> SITE_OF_MEMBER = List.of(1, 2, 0, 2);
+
     private static final String HISTORY = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-";
 
+    /** What the members of one group share. */
+    static final class Data {
+        private final Set<Endpoint> lost = ConcurrentHashMap.newKeySet();
+        private long transactions = 1_000_000;
+
+        /** Completes with the time at which a member opens after the first primary is lost. */
+        final CompletableFuture<Long> reopenedNanos = new CompletableFuture<>();
+    }
+
+    private final Data data;
     private final String group;
     private final String name;
     private final String site;
@@ -45,7 +61,8 @@ final class PretendedMember implements LinkClientListener {
     private boolean writable;
     private long sequence;
     private long answered;
-    private long transactions = 1_000_000;
+    private long transactions;
+    private Role role = Role.OBSERVE;
     private long term;
     private long epoch;
     private long sealedEpoch;
@@ -53,19 +70,22 @@ final class PretendedMember implements LinkClientListener {
     private long openEpoch;
     private int acknowledgers;
     private List<String> peers = List.of();
+    private boolean dead;
     private volatile boolean closed;
 
     /**
      * Creates a member. The first member of a group is its primary.
      *
      * @param group the number of the group, 0 to 9999
-     * @param number the number of the member, from 1 on
+     * @param number the number of the member, 1 to 4
      * @param members the number of members in the group
      */
-    PretendedMember(int group, int number, int members, List<Endpoint> masters, Timing timing, LinkLoop loop) {
+    PretendedMember(
+            int group, int number, int members, Data data, List<Endpoint> masters, Timing timing, LinkLoop loop) {
+        this.data = data;
         this.group = "g%04d".formatted(group);
         this.name = this.group + "-" + number;
-        this.site = List.of("north", "south", "west").get(number % 3);
+        this.site = List.of("north", "south", "west").get((group + SITE_OF_MEMBER.get(number - 1)) % 3);
         this.address = address(group, number);
         this.source = number == 1 ? null : address(group, 1);
         this.writable = number == 1;
@@ -81,14 +101,32 @@ final class PretendedMember implements LinkClientListener {
         return new Endpoint(String.format(Locale.ROOT, "10.%d.%d.%d", group / 250, group % 250, number), 3306);
     }
 
+    /** The server's process ends, and its agent says so at once. The future gets the time at which another member opens. */
+    CompletableFuture<Long> kill() {
+        dead = true;
+        writable = false;
+        openEpoch = 0;
+        data.lost.add(address);
+        beat();
+        return data.reopenedNanos;
+    }
+
+    String site() {
+        return site;
+    }
+
     void start() {
         links.forEach(LinkClient::start);
     }
 
     /** Sends the server's state to all masters. Each heartbeat shows new transactions, as in a working group. */
     void beat() {
-        transactions += 10;
-        boolean follows = source != null;
+        if (closed) {
+            return;
+        }
+        boolean follows = source != null && !data.lost.contains(source);
+        data.transactions += writable ? 10 : 0;
+        transactions = writable || follows ? data.transactions : transactions;
         String position = HISTORY + transactions;
         LinkClient.sendToAll(
                 links,
@@ -99,11 +137,15 @@ final class PretendedMember implements LinkClientListener {
                         new Sighting(
                                 new Sighting.Speaker(group, name, site, "mysql", PositionKind.MYSQL_GTID, address),
                                 new ServerStatus(
-                                        ServerState.RUNNING, "", "boot-1-" + name, "uuid-" + name, "8.4.6", writable),
-                                new ReplicationStatus(
-                                        source, follows, follows, position, position, 0, follows ? 10 : -1),
+                                        dead ? ServerState.DEAD : ServerState.RUNNING,
+                                        "",
+                                        "boot-1-" + name,
+                                        "uuid-" + name,
+                                        "8.4.6",
+                                        writable),
+                                new ReplicationStatus(source, follows, true, position, position, 0, follows ? 10 : -1),
                                 new Sighting.Epochs(term, epoch, sealedEpoch, fencedEpoch, openEpoch),
-                                new Acknowledgements(writable ? replicas : 0, acknowledgers, 0),
+                                new Acknowledgements(writable ? replicas - data.lost.size() : 0, acknowledgers, 0),
                                 new Sighting.Contents(true, false, ""),
                                 100,
                                 new Peering(new Endpoint(address.host(), 7401), peers, epoch, false, -1),
@@ -119,6 +161,8 @@ final class PretendedMember implements LinkClientListener {
         if (answer.session() != session || goal.term() < term) {
             return;
         }
+        boolean news = goal.epoch() != epoch || goal.role() != role;
+        role = goal.role();
         answered = answer.sequence();
         term = goal.term();
         epoch = goal.epoch();
@@ -126,13 +170,19 @@ final class PretendedMember implements LinkClientListener {
         if (goal.role() == Role.OBSERVE) {
             return;
         }
-        boolean primary = goal.role() == Role.PRIMARY;
+        boolean primary = goal.role() == Role.PRIMARY && !dead;
         writable = primary;
         openEpoch = primary ? epoch : 0;
         fencedEpoch = primary ? 0 : epoch;
         sealedEpoch = goal.role() == Role.SEALED || goal.role() == Role.FENCED ? epoch : 0;
         source = goal.source();
         acknowledgers = primary ? goal.acknowledgers() : 0;
+        if (primary && !data.lost.isEmpty()) {
+            data.reopenedNanos.complete(System.nanoTime());
+        }
+        if (news) {
+            beat();
+        }
     }
 
     @Override
@@ -155,6 +205,7 @@ final class PretendedMember implements LinkClientListener {
     /** Closes the member's links. */
     void close() {
         closed = true;
+        data.lost.add(address);
         links.forEach(LinkClient::close);
     }
 }

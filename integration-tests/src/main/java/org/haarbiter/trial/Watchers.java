@@ -10,35 +10,39 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.haarbiter.words.Endpoint;
 
 /** Simulated operators who query a group each second, alternately as the console and as {@code hactl watch} do. */
 final class Watchers implements AutoCloseable {
     private static final Duration LIMIT = Duration.ofSeconds(5);
     private static final List<String> HACTL = List.of("/v1/status");
-    private static final List<String> CONSOLE = List.of(
-            "/v1/status",
-            "/v1/groups/" + Arena.GROUP,
-            "/v1/groups/" + Arena.GROUP + "/why",
-            "/v1/log?group=" + Arena.GROUP + "&limit=10");
 
     private final HttpClient client = HttpClient.newHttpClient();
     private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
     private final AtomicLong answers = new AtomicLong();
 
     /** Starts the watchers one after the other within the first second, each at a master of its own. */
-    Watchers(Arena arena, int many) {
-        List<String> masters = arena.masterNames();
+    Watchers(List<Endpoint> masters, String group, int many) {
+        List<String> console = List.of(
+                "/v1/status",
+                "/v1/groups/" + group,
+                "/v1/groups/" + group + "/why",
+                "/v1/log?group=" + group + "&limit=10");
         for (int i = 0; i < many; i++) {
-            String master = "http://" + arena.admin(masters.get(i % masters.size()));
-            List<String> paths = i % 2 == 0 ? CONSOLE : HACTL;
+            String master = "http://" + masters.get(i % masters.size());
+            List<String> paths = i % 2 == 0 ? console : HACTL;
             var unused = thread.scheduleAtFixedRate(
-                    () -> paths.forEach(path -> look(master + path)), 1_000L * i / many, 1_000, TimeUnit.MILLISECONDS);
+                    () -> paths.forEach(path -> look(master + path, paths.equals(console))),
+                    1_000L * i / many,
+                    1_000,
+                    TimeUnit.MILLISECONDS);
         }
     }
 
-    private void look(String address) {
+    private void look(String address, boolean packed) {
         HttpRequest request = HttpRequest.newBuilder(URI.create(address))
                 .header("X-HA-Relay", "1")
+                .header("Accept-Encoding", packed ? "gzip" : "identity")
                 .timeout(LIMIT)
                 .build();
         var unused = client.sendAsync(request, HttpResponse.BodyHandlers.discarding())

@@ -1,0 +1,29 @@
+// @ts-check
+import {html} from './lit-html.js';
+import {button} from './act.js';
+import {answer} from './answers.js';
+import {iso, masterMark, moment, problems, table, waiting} from './words.js';
+
+/** @param {any} master @param {any} view as the leader sees all */
+function row(master, view) {
+  const own = master.name === view.answeredBy ? view : master.state === 'unreachable' || !master.admin ? null : answer(`/v1/masters/${encodeURIComponent(master.name)}`, 2_000).data;
+  const about = {name: master.name, values: {raft: master.raft}};
+  return [master.name, html`<span class="state ${master.state === 'unreachable' ? 'down' : ''}">${masterMark(master)}${master.state}</span>`, own?.appliedIndex ?? '–',
+    own?.certificateUntilWallMillis ? iso(own.certificateUntilWallMillis).slice(0, 10) : '–', master.raft, master.agents, master.admin,
+    html`${master.state === 'follower' ? button('transfer-leader', about) : ''}${button('remove-master', about)}`];
+}
+
+/** The masters, as the one that answers sees them. */
+export function masters() {
+  const asked = answer('/v1/masters', 1_000);
+  const view = asked.data;
+  if (!view) return waiting(asked, 'the masters');
+  const lost = view.masters.filter(master => master.state === 'unreachable').length;
+  const spare = Math.floor((view.masters.length - 1) / 2) - lost;
+  const leads = view.leader === view.answeredBy;
+  return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${leads ? html`${view.leader} leads <small>${view.leadsSinceWallMillis ? html`since ${moment(view.leadsSinceWallMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
+      <p class="acts">${button('add-master', {})}</p></div>
+    <p class="summary">${spare < 0 ? 'Too few masters reach each other.' : spare ? `${spare} more may be lost before switches stop.` : 'With one more lost no switch could happen.'}</p>
+    ${problems(view.problems)}
+    ${table('Masters', ['Master', 'State', '#Log applied', 'Certificate ends', 'For masters', 'For agents', 'For people', 'Acts'], view.masters.map(master => row(master, view)))}`;
+}

@@ -1,0 +1,72 @@
+// @ts-check
+// The DNS: where each name leads, and whether every authoritative server says so.
+import {html, nothing} from './lit-html.js';
+import {button} from './act.js';
+import {answer, askAgain, picture, request} from './answers.js';
+import {draw, filter, unreliable} from './app.js';
+import {MOST_ROWS, count, given, groupLink, leftOut, moment, table, waiting} from './words.js';
+
+const READ_LIMIT_MILLIS = 15_000;
+const STATES = {matches: ['', 'agrees'], differs: ['degraded', '▲ differs'], unreachable: ['down', '✕ unreachable']};
+
+/** @param {string} state */
+const says = state => html`<span class="state ${STATES[state]?.[0]}">${STATES[state]?.[1] ?? state}</span>`;
+
+/** @param {any} server */
+const differences = server => server.differences.map(each => `${each.name}: wanted ${each.wanted}, served ${each.served}`).join('; ') || server.detail;
+
+/** The names of one group. @param {any} names */
+export const groupNames = names => names.wanted.length
+  ? html`${table('Names', ['Name', '~Leads to', '#TTL'], names.wanted.map(name => [name.name, name.addresses.join(', ') || 'nowhere', `${name.ttlSeconds} s`]))}
+    <ul class="plain">${names.servers.map(server => html`<li>${server.server} ${says(server.state)} ${differences(server)}</li>`)}</ul>`
+  : html`<p class="soft">${names.state === 'none' ? 'The arbiter keeps no names for it.' : 'Only a leader knows them.'}</p>`;
+
+let reading = '';
+
+async function readNow() {
+  reading = 'Reading …';
+  draw();
+  try {
+    const response = await request('/v1/dns?read=now', undefined, READ_LIMIT_MILLIS);
+    reading = response.ok ? '' : (await response.json()).sentence;
+  } catch {
+    reading = 'No master answers.';
+  }
+  askAgain();
+}
+
+/** Each server, by the worst that was read there. @param {any[]} groups */
+function servers(groups) {
+  const readings = Map.groupBy(groups.flatMap(group => group.names.servers), server => server.server);
+  return table('Authoritative servers', ['Server', 'Says', '#Groups that differ', 'Oldest reading (UTC)', '~Detail'], [...readings].map(([server, all]) => {
+    const wrong = all.filter(each => each.state !== 'matches');
+    const worst = wrong.find(each => each.state === 'unreachable') ?? wrong[0];
+    return [server, says(worst?.state ?? 'matches'), wrong.length, moment(Math.min(...all.map(each => each.readWallMillis ?? 0))), worst ? differences(worst) : ''];
+  }));
+}
+
+/** @param {any} set */
+function byHand(set) {
+  const about = {values: {name: set.name, type: set.type, region: set.region, ttl: String(set.ttlSeconds), lines: set.values.join('\n')}};
+  return [set.name, set.type, set.region, set.values.join(', '), `${set.ttlSeconds} s`, html`${button('set-records', about, 'Change')}${button('remove-records', about, 'Remove')}`];
+}
+
+export function names() {
+  const asked = answer('/v1/dns', 2_000);
+  const view = asked.data;
+  if (!view) return waiting(asked, 'the names');
+  if (!view.zone) return html`<h1>The arbiter keeps no DNS zone</h1><p>Clients find the primary by the Sentinel port or a load balancer. <code>dns:</code> in the masters' settings begins one.</p>`;
+  if (!picture().data?.leader) return html`<h1>Only a leader knows what the DNS shows</h1><p>The names stay as they were published last.</p>`;
+  const pending = group => group.names.state === 'pending';
+  const behind = view.groups.filter(pending).length;
+  const all = [...view.groups].sort((a, b) => Number(pending(b)) - Number(pending(a))).flatMap(group => group.names.wanted.map(name => ({group, name})));
+  const found = all.filter(({group, name}) => `${group.group} ${name.name} ${name.addresses}`.toLowerCase().includes(given('find').toLowerCase()));
+  return html`<h1 class=${behind ? 'degraded' : ''}>${behind ? `The names of ${count(behind, 'group')} aren't served everywhere yet` : 'Every server shows every name'} <small>${view.zone}, ${view.kept}</small></h1>
+    <p class="acts"><button ?disabled=${unreliable()} @click=${readNow}>Read now</button> ${button('repair-dns', {})}${button('set-records', {})} <span role="status">${reading}</span></p>
+    ${all.length ? servers(view.groups) : nothing}
+    ${view.records.length ? html`<h2>Records by hand</h2>${table('Records by hand', ['Name', 'Type', 'Region', '~Values', '#TTL', 'Acts'], view.records.map(byHand))}` : nothing}
+    ${all.length ? html`${filter('Filter by group, name, address', found.length, all.length)}
+      ${table('Names', ['Name', 'Group', '~Leads to', '#TTL', '#Epoch', 'State'], found.slice(0, MOST_ROWS).map(({group, name}) => [name.name, groupLink(group.group), name.addresses.join(', ') || 'nowhere',
+        `${name.ttlSeconds} s`, group.names.epoch, pending(group) ? html`<span class="state degraded" title=${group.names.detail}>▲ pending</span>` : group.names.state]))}
+      ${leftOut(found.length, 'the filter finds them')}` : nothing}`;
+}

@@ -1,0 +1,98 @@
+// @ts-check
+// One switch: the same page while it runs and years later.
+import {html, nothing, svg} from './lit-html.js';
+import {button} from './act.js';
+import {answer, picture} from './answers.js';
+import {groupNames} from './names.js';
+import {address, copyButton, links} from './share.js';
+import {advises, course, groupLink, iso, moment, span, table, waiting} from './words.js';
+
+const WIDE = 920;
+const LEFT = 210;
+const RIGHT = 70;
+const ROW = 26;
+/** A phase that took more of the time than this is folded, so that the short ones beside it can be seen. */
+const LONGEST_SHARE = 0.75;
+
+const PHASES = {
+  notice_to_decision: 'failure judged', prepared: 'candidate caught up', start_committed: 'start committed', sealed: 'replicas sealed', drained: 'primary drained',
+  choice_committed: 'choice committed', promoted: 'new primary opened', names: 'DNS served'};
+
+/** The phases as the leader measured them, or else the times between the log's entries. @param {any} one @param {any} now the group, while the switch runs */
+function bars(one, now) {
+  const since = ms => Math.max(0, ms - one.events[0].wallMillis);
+  const steps = one.events.filter(event => event.kind !== 'note');
+  const all = one.timeline?.length
+    ? one.timeline.map(phase => ({...phase, name: PHASES[phase.name] ?? phase.name}))
+    : steps.slice(1).map((event, i) => ({name: event.kind.replaceAll('-', ' '), fromMillis: since(steps[i].wallMillis), toMillis: since(event.wallMillis)}));
+  const end = all.at(-1)?.toMillis ?? 0;
+  return now ? [...all, {name: `➜ ${now.phase}`, fromMillis: end, toMillis: end + now.phaseMillis}] : all;
+}
+
+/** @param {{name: string, fromMillis: number, toMillis: number}[]} all */
+function timeline(all) {
+  if (!all.length) return nothing;
+  const length = bar => bar.toMillis - bar.fromMillis;
+  const end = Math.max(1, ...all.map(bar => bar.toMillis));
+  const long = all.find(bar => length(bar) > LONGEST_SHARE * end && length(bar) < end);
+  // The folded phase gets as much room as all others together.
+  const saved = long ? 2 * length(long) - end : 0;
+  const x = ms => LEFT + (ms - (long ? saved * Math.min(1, Math.max(0, ms - long.fromMillis) / length(long)) : 0)) * (WIDE - LEFT - RIGHT) / (end - saved);
+  return html`<h2>Timeline</h2><div class="wide" tabindex="0" role="region" aria-label="Timeline"><svg class="timeline" viewBox="0 0 ${WIDE} ${all.length * ROW + 4}" width=${WIDE} role="img"
+    aria-label=${all.map(bar => `${bar.name}: ${span(length(bar))}`).join(', ')}>${all.map((bar, i) => svg`<g transform="translate(0 ${i * ROW})">
+      <line class="tick" x1="0" x2=${WIDE} y1=${ROW} y2=${ROW}/><text y="17">${bar.name}</text><text class="small" x=${LEFT - 12} y="17" text-anchor="end">+${span(bar.fromMillis)}</text>
+      <rect class="bar" x=${x(bar.fromMillis)} y="5" width=${Math.max(2, x(bar.toMillis) - x(bar.fromMillis))} height="16" rx="2"/>
+      ${bar === long ? svg`<path class="fold" d="M${x(bar.fromMillis + length(bar) / 2)} 4 l-6 18 m14 -18 l-6 18"/>` : nothing}
+      <text x=${x(bar.toMillis) + 8} y="17">${span(length(bar))}</text></g>`)}</svg></div>`;
+}
+
+/** @param {any} one */
+const ending = one => `${one.kind}, ${one.outcome}${one.durationMillis < 0 ? '' : ` after ${span(one.durationMillis)}`}`;
+
+/** What can be read out on a call. @param {any} one */
+const sentence = one => `${course(one)}${one.durationMillis < 0 ? ` (${one.outcome})` : ` after ${span(one.durationMillis)}`}, because: ${one.cause}.`
+  + (one.dataLossAccepted ? ' An operator accepted that acknowledged writes may be lost.' : '') + (one.proof ? ` Acknowledged writes: ${one.proof}.` : '');
+
+/** What people and servers have said is text in a ticket, whatever is in it. @param {string} text */
+const plain = text => text.replace(/\s+/g, ' ').replace(/[\\`*_[\]<>!|@#]/g, '\\$&');
+
+/** For a ticket. @param {any} one */
+const markdown = one => [
+  `**${plain(one.group)}, switch ${one.epoch}** (${ending(one)})`, '', plain(sentence(one)), '',
+  `- When: ${iso(one.startedWallMillis)}`, `- Decided by: ${plain(one.by)}`, `- DNS: ${one.names}`,
+  ...Object.entries(one.evidence).map(([member, was]) => `- Seen of ${plain(member)}: ${plain(was)}`), '',
+  '| time | step | what happened | log index |', '| --- | --- | --- | --- |',
+  ...one.events.map(event => `| ${iso(event.wallMillis)} | ${event.kind} | ${plain(said(event))} | ${event.index} |`), '',
+  address()].join('\n');
+
+/** @param {any} event */
+const said = event => event.kind === 'note' ? `${event.by}: ${event.text}` : event.text;
+
+/** @param {string} group @param {string} epoch */
+export function oneSwitch(group, epoch) {
+  const asked = answer(`/v1/log?group=${encodeURIComponent(group)}&epoch=${encodeURIComponent(epoch)}`, 2_000);
+  const line = picture().data?.groups.find(each => each.name === group);
+  const path = `/v1/groups/${encodeURIComponent(group)}`;
+  // Only of its newest switch does a group still know more than the log.
+  const now = line?.epoch === Number(epoch) ? answer(path, 1_000).data : null;
+  if (!asked.data) return waiting(asked, 'the switch');
+  const one = asked.data.switches[0];
+  if (!one) return html`<h1>The log has no switch ${epoch} of ${groupLink(group)}</h1><p class="soft">A switch that is being prepared appears here once it begins.</p>`;
+  const running = one.outcome === 'under-way' && now?.phase !== 'steady' ? now : null;
+  const why = now && answer(`${path}/why`, 3_000).data;
+  const about = {group, epoch: one.epoch};
+  return html`
+    <p class="crumbs">${groupLink(group)} / switch ${epoch}</p>
+    <h1>${course(one)} <small>${ending(one)}</small></h1>
+    <p class="summary">${sentence(one)}</p>
+    ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${line.proved ? ` The switch before took ${span(line.proved.durationMillis)}.` : ''}</p>` : nothing}
+    <dl><dt>When</dt><dd>${moment(one.startedWallMillis, 'day')} UTC</dd><dt>Decided by</dt><dd>${one.by}</dd><dt>DNS</dt><dd>${one.names}</dd></dl>
+    <p class="acts">${copyButton('Copy as Markdown', () => markdown(one))} ${line ? button('note', about) : nothing}
+      ${advises(why?.protections ?? [], 'ack') ? button('ack', about) : nothing}${links({group})}</p>
+    ${timeline(bars(one, running))}
+    <div class="two">
+      ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence))}</section>` : nothing}
+      ${now?.names.wanted.length ? html`<section><h2>DNS now, server by server</h2>${groupNames(now.names)}</section>` : nothing}</div>
+    <h2>Steps, hooks and notes</h2>${table('Steps', ['Time', '#After', 'Step', '~What happened', '#Log index'],
+      one.events.map(event => [moment(event.wallMillis, 'fine'), span(event.wallMillis - one.events[0].wallMillis), event.kind, said(event), event.index]))}`;
+}
