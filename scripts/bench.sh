@@ -15,7 +15,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh load [--seconds N] [--profile fast,normal,wide] [--groups 1,4,12] [--engine mysql|mariadb|redis]
                              [--neighbours redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--pause SECONDS] [--work DIRECTORY] [--json]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wide] [--json]
-       scripts/bench.sh fleet [--groups N] [--masters 1|3] [--profile fast|normal|wide] [--seconds N] [--runs N] [--json]
+       scripts/bench.sh fleet [--groups N] [--masters 1|3] [--profile fast|normal|wide] [--seconds N] [--runs N] [--watchers N] [--json]
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh names [--runs N] [--profile fast|normal|wide] [--json]

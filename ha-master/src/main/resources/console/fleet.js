@@ -113,7 +113,7 @@ export function fleet() {
   if (!groups.length) return html`${headline(status)}${firstAgent}`;
   if (!document.querySelector('.window')) scrolled = 0;
   const text = given('find');
-  const switches = log.data?.switches.filter(one => one.kind !== 'adoption') ?? [];
+  const switches = log.data?.switches.filter(one => one.from) ?? [];
   const unwell = causes(groups);
   const found = groups.filter(group => matches(group, text)).sort(byUrgency);
   return html`

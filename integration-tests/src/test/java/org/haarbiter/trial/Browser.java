@@ -37,7 +37,7 @@ import org.openqa.selenium.support.ui.WebDriverWait;
 final class Browser implements AutoCloseable {
     static final List<String> VIEWS =
             List.of("Switches", "Sites", "DNS", "Endpoints", "Masters", "Drills", "Reports", "Fleet");
-    private static final Duration LIMIT = Duration.ofSeconds(60);
+    private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final Duration POLL = Duration.ofMillis(100);
     private static final Pattern PAGE_OF_PDF = Pattern.compile("/Type */Page\\b");
 

@@ -86,7 +86,7 @@ class ConsoleActsIT {
             anAdminTakesAway();
             assertThat(browser.complaints())
                     .as("the browser's console")
-                    .allMatch(said -> said.contains("401") || said.contains("403"));
+                    .allMatch(said -> said.matches(".*/v1/masters/m. .* 404 .*"));
             List<?> offered = (List<?>) Objects.requireNonNull(
                     browser.run("return import('/console/acts.js').then(all => Object.keys(all.ACTS))"));
             assertThat(done)

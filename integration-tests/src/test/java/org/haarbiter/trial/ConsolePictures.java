@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Objects;
 import org.haarbiter.lab.Host;
+import org.haarbiter.settings.SettingsReader;
 import org.haarbiter.settings.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -19,6 +20,10 @@ class ConsolePictures {
     private static final Path PICTURES = Path.of("target", "console");
     private static final String CONSOLE = "http://" + ConsoleMasters.host(1) + ":" + ConsoleMasters.ADMIN + "/console/";
     private static final int LOADS = 9;
+
+    /** Thousands of heartbeats a second would take the processors that the browser is measured on. */
+    private static final String SELDOM =
+            "timing: {profile: wide, heartbeat-millis: 5000, silence-millis: 15000, lease-millis: 30000}\n";
 
     /** Notes the time of the first frame after the map has come into the page. */
     private static final String PAINTED = """
@@ -41,12 +46,13 @@ class ConsolePictures {
 
     private static void take(Browser browser, int groups) throws IOException {
         Path work = Arena.passingWorkDirectory("ha-arbiter-pictures-");
-        Timing.Profile profile = groups > 100 ? Timing.Profile.WIDE : Timing.Profile.NORMAL;
+        String settings = groups > 100 ? SELDOM : "timing: {profile: normal}\n";
+        Timing timing = SettingsReader.file(Files.writeString(work.resolve("timing.yaml"), settings))
+                .read(root -> Timing.read(root.section("timing")));
         browser.open("about:blank");
         try (ConsoleMasters masters = new ConsoleMasters(work, 1);
-                PretendedFleet fleet =
-                        new PretendedFleet(groups, masters.at(ConsoleMasters.AGENTS), profile.timing())) {
-            masters.start(1, "timing: {profile: " + profile.name().toLowerCase(Locale.ROOT) + "}\n");
+                PretendedFleet fleet = new PretendedFleet(groups, masters.at(ConsoleMasters.AGENTS), timing)) {
+            masters.start(1, settings + "adopt-millis: 3000\n");
             ArbiterApi api = new ArbiterApi(masters.at(ConsoleMasters.ADMIN), Host.here());
             browser.await("a leader", () -> api.status() != null);
             browser.open(CONSOLE);
@@ -76,13 +82,14 @@ class ConsolePictures {
             browser.await(".dialog", "lacked");
             photograph(browser, groups + "-act");
             browser.open(CONSOLE + "sites/north");
-            browser.await("main", "would move");
+            browser.await("main", "An evacuation");
             photograph(browser, groups + "-site");
         }
     }
 
     private static void measure(Browser browser, int groups) {
         double[] millis = new double[LOADS];
+        double[] drawn = new double[LOADS];
         for (int i = 0; i < LOADS; i++) {
             browser.open("about:blank");
             browser.forgetFiles();
@@ -92,8 +99,15 @@ class ConsolePictures {
                                     browser.run(
                                             "return new Promise(done => setInterval(() => window.painted && done(window.painted), 100))")))
                     .doubleValue();
+            drawn[i] = millis[i]
+                    - ((Number)
+                                    Objects.requireNonNull(
+                                            browser.run(
+                                                    "return performance.getEntriesByName(location.origin + '/v1/status')[0].responseEnd")))
+                            .doubleValue();
         }
         Spread.of(millis).print(groups + " groups painted, cold");
+        Spread.of(drawn).print(groups + " groups painted, from the answer on");
     }
 
     private static void views(Browser browser, String fleet) throws IOException {

@@ -120,7 +120,7 @@ public final class Arbiter {
                 turns.ended(name);
             }
         }
-        for (Group group : newState.groups().values()) {
+        for (Group group : newState.changedSince(before)) {
             if (memory(group.name()).applied(before.group(group.name()), group, nowNanos)) {
                 phaseChanged(group, nowNanos);
             }

@@ -148,8 +148,9 @@ final class MasterMetrics {
     }
 
     /** An entry was applied; {@code leads} keeps a restart's second reading of the log out of the counters. */
-    void applied(ClusterState after, Iterable<AuditEvent> events, boolean leads) {
-        after.groups().forEach((name, group) -> groupEpoch.labels(name).set((double) group.epoch()));
+    void applied(ClusterState before, ClusterState after, Iterable<AuditEvent> events, boolean leads) {
+        after.changedSince(before)
+                .forEach(group -> groupEpoch.labels(group.name()).set((double) group.epoch()));
         after.formerGroups().keySet().forEach(groupEpoch::remove);
         if (!leads) {
             return;

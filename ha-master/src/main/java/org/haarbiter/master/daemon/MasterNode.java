@@ -697,7 +697,7 @@ public final class MasterNode implements AutoCloseable {
 
         @Override
         public void applied(ClusterState before, ClusterState after) {
-            metrics.applied(after, MasterLoop.newEvents(before, after), leads);
+            metrics.applied(before, after, MasterLoop.newEvents(before, after), leads);
             audit.offer(after.recent());
             expectAgents(before, after);
             if (ownDns != null) {
@@ -776,10 +776,7 @@ public final class MasterNode implements AutoCloseable {
          * that has just started.
          */
         private void expectAgents(ClusterState before, ClusterState after) {
-            for (Group group : after.groups().values()) {
-                if (group.equals(before.group(group.name()))) {
-                    continue;
-                }
+            for (Group group : after.changedSince(before)) {
                 for (Member member : group.members().values()) {
                     // Names aren't looked up: this is the decision thread.
                     InetAddress address = NetUtil.createInetAddressFromIpAddressString(
@@ -795,7 +792,7 @@ public final class MasterNode implements AutoCloseable {
             if (publisher == null || wantedNames == null) {
                 return;
             }
-            for (Group group : after.groups().values()) {
+            for (Group group : after.changedSince(before)) {
                 if (!group.equals(before.group(group.name()))) {
                     WantedNamesOfGroup.Reading reading = wantedNames.of(group);
                     classProblems.put(group.name(), reading.sentences());

@@ -129,6 +129,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private @Nullable ReplicatedLog log;
     private @Nullable Witnesses witnesses;
     private long nextTickNanos;
+
+    /** Entries were applied while groups wait for a turn. All groups are looked at once for all these entries, not once for each. */
+    private boolean turnMayBeFree;
+
     private volatile long appliedIndex;
     private volatile ClusterState applied = ClusterState.empty();
     private volatile boolean closed;
@@ -345,6 +349,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                     event.run();
                     event = inbox.poll();
                 }
+                if (turnMayBeFree) {
+                    turnMayBeFree = false;
+                    decideAll();
+                }
                 confirm();
                 long now = ticker.nanos();
                 new TreeMap<>(due).forEach((group, nanos) -> {
@@ -530,9 +538,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         sendAnswers();
         judgeHeld(group);
         decide(group);
-        if (arbiter.waitingForATurn() > 0) {
-            decideAll();
-        }
+        turnMayBeFree |= arbiter.waitingForATurn() > 0;
     }
 
     @Override

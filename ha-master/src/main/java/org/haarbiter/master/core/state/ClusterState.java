@@ -2,6 +2,7 @@ package org.haarbiter.master.core.state;
 
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -82,6 +83,28 @@ public record ClusterState(
     /** The group that is expected under this name, or null. */
     public @Nullable Expected expectedGroup(String name) {
         return expected.get(name);
+    }
+
+    /**
+     * The groups that are new, or may differ from an earlier state's. An entry keeps the very objects of the groups that it leaves alone, so
+     * nothing is compared or searched: a storm has thousands of entries, and each would otherwise cost as much as a look at all groups.
+     */
+    @SuppressWarnings("ReferenceEquality")
+    public List<Group> changedSince(ClusterState before) {
+        List<Group> changed = new ArrayList<>();
+        Iterator<Group> earlier = before.groups.values().iterator();
+        Group was = earlier.hasNext() ? earlier.next() : null;
+        for (Group group : groups.values()) {
+            while (was != null && was != group && was.name().compareTo(group.name()) < 0) {
+                was = earlier.hasNext() ? earlier.next() : null;
+            }
+            if (was != group) {
+                changed.add(group);
+            } else {
+                was = earlier.hasNext() ? earlier.next() : null;
+            }
+        }
+        return changed;
     }
 
     ClusterState with(Group group, AuditEvent event) {
