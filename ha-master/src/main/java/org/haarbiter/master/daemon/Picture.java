@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param <T> the answer
  */
 final class Picture<T> {
-    /** The longest that a decision may have to wait for one piece of the picture. */
-    private static final long PIECE_NANOS = 1_000_000;
+    /** The longest that a decision waits for a piece. In a storm one piece is made between two rounds of decisions, so smaller ones starve. */
+    private static final long PIECE_NANOS = 3_000_000;
 
     /** A picture takes at most one part in this many of the arbiter's thread, or is made once a second, however many callers ask. */
     private static final int SHARE = 20;
