@@ -57,7 +57,7 @@ export const ACTS = {
     more: (_, {hours}) => ({forMillis: hours * HOUR_MILLIS}), hactl: (about, {hours}) => ['pause', ...scope(about), ...option('--for', hours && `${hours}h`)]},
   resume: {title: 'Resume', does: 'The arbiter acts by itself again, and replaces primaries that are lost.', hactl: about => ['resume', ...scope(about)]},
   drill: {title: 'Drill', does: 'The group is switched over as planned, to prove that it can.', hactl: plain('drill')},
-  'drill-kill': {title: 'Drill by a kill', does: "The primary's server is killed, as a fault would kill it. Its service manager must start it again.", typed: true, hactl: about => ['drill', about.group, '--kill']},
+  'drill-kill': {title: 'Drill by a kill', does: "The primary's server is killed, as a fault would kill it. Its service manager must start it again.", typed: true, onEpoch: true, hactl: about => ['drill', about.group, '--kill']},
   ack: {title: 'Acknowledge', does: "The group's failovers are known. It needn't wait before the next one.", hactl: plain('ack')},
   note: {title: 'Add a note', does: 'The reason is kept with this switch, under your name. Nothing else changes.',
     more: about => ({epoch: about.epoch}), hactl: about => ['note', about.group, '--switch', about.epoch]},

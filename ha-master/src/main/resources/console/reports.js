@@ -53,10 +53,10 @@ export function drills() {
   if (!all.length) return html`<h1>No group is adopted yet</h1><p>A drill proves that a group can switch.</p>`;
   const never = all.filter(group => !group.proved).length;
   const found = all.filter(group => group.name.toLowerCase().includes(given('find').toLowerCase()));
-  const row = ({name, proved, drills: allowed}) => [groupLink(name), proved ? ago(proved.wallMillis, status.wallMillis) : html`<span class="state degraded">▲ never</span>`,
+  const row = ({name, epoch, proved, drills: allowed}) => [groupLink(name), proved ? ago(proved.wallMillis, status.wallMillis) : html`<span class="state degraded">▲ never</span>`,
     proved ? html`<a href=${groupPath(name, 'switches', proved.epoch)}>${course(proved)}</a>` : '–', span(proved?.durationMillis ?? -1),
     !proved ? '' : proved.drill ? 'a drill' : proved.kind === 'switchover' ? 'a planned switch' : 'in earnest', allowed,
-    html`${allowed === 'none' ? nothing : button('drill', {group: name})}${allowed === 'kill' ? button('drill-kill', {group: name}) : nothing}`];
+    html`${allowed === 'none' ? nothing : button('drill', {group: name})}${allowed === 'kill' ? button('drill-kill', {group: name, epoch}) : nothing}`];
   return html`<h1>${never ? `${never} of ${count(all.length, 'group')} ${never === 1 ? "hasn't" : "haven't"} switched within a year` : 'Every group has switched within a year'}</h1>
     <p class="summary">A recent switch proves that a group can switch. The oldest proof stands first.</p>
     ${filter('Filter by name', found.length, all.length)}

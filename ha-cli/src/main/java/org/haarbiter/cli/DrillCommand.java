@@ -35,7 +35,7 @@ final class DrillCommand extends SwitchCommand {
             confirm("The server of the primary of " + group() + " is killed.", group());
         }
         long began = System.nanoTime();
-        Act act = kill ? new Act.DrillKill(group(), user(), why()) : new Act.Drill(group(), user(), why());
+        Act act = kill ? new Act.DrillKill(group(), 0, user(), why()) : new Act.Drill(group(), user(), why());
         int code = perform(client, "", act, (before, primary) -> !primary.equals(before));
         if (!waits()) {
             return code;

@@ -55,8 +55,12 @@ public sealed interface Act {
     /** Prove that the group can switch, by a planned switch. */
     record Drill(String group, String by, String reason) implements Act {}
 
-    /** Prove that the group can switch, by killing the primary's server. */
-    record DrillKill(String group, String by, String reason) implements Act {}
+    /**
+     * Prove that the group can switch, by killing the primary's server.
+     *
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record DrillKill(String group, long onEpoch, String by, String reason) implements Act {}
 
     /**
      * Take a replica out of service.

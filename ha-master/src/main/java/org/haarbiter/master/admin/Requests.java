@@ -59,7 +59,7 @@ public final class Requests {
         } else if (act instanceof Act.Drill a) {
             return new Command.Drill(a.group(), false, by, reason);
         } else if (act instanceof Act.DrillKill a) {
-            return new Command.Drill(a.group(), true, by, reason);
+            return onEpoch(a.onEpoch(), new Command.Drill(a.group(), true, by, reason));
         } else if (act instanceof Act.Fence a) {
             return onEpoch(a.onEpoch(), new Command.Fence(a.group(), a.member(), by, reason));
         } else if (act instanceof Act.Unfence a) {
