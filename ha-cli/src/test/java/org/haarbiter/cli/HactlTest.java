@@ -1060,6 +1060,21 @@ class HactlTest {
     }
 
     @Test
+    void aPlanSaysWhatAnActWouldAnswerAndDoesNothing() throws IOException, InterruptedException {
+        String pause = "{\"action\":\"pause\",\"group\":\"orders\",\"by\":\"me\",\"reason\":\"work\"}";
+        assertThat(send("POST", "/v1/plans", pause, "X-HA-Arbiter", "1").body())
+                .contains("\"accepted\":true", "paused");
+        assertThat(send("POST", "/v1/plans", pause.replace("pause", "resume"), "X-HA-Arbiter", "1")
+                        .body())
+                .contains("\"accepted\":false");
+        assertThat(hactl("log", "orders").out()).doesNotContain("paused");
+        assertThat(send("GET", "/v1/status", "", "Accept-Encoding", "gzip")
+                        .headers()
+                        .firstValue("Content-Encoding"))
+                .contains("gzip");
+    }
+
+    @Test
     void theServerAnswersProbesAndPrometheus() throws IOException, InterruptedException {
         assertThat(send("GET", "/leader", "").statusCode()).isEqualTo(200);
         assertThat(send("GET", "/health", "").body()).isEqualTo("{\"healthy\":true,\"leading\":true}");

@@ -48,7 +48,7 @@ class ActsTest {
         refuses("{'action':'fence','group':'shop','by':'me','reason':'x'}", "member: missing (fence needs it)");
         refuses(
                 "{'action':'fence','group':'shop','member':'b','by':'me','reason':'x','forMillis':5}",
-                "unknown field 'forMillis' (fence has group, member, by, reason)");
+                "unknown field 'forMillis' (fence has group, member, onEpoch, by, reason)");
         refuses(
                 "{'action':'promote','group':'shop','member':'b','acceptDataLoss':'yes','by':'me','reason':'x'}",
                 "acceptDataLoss: \"yes\" (must be true or false)");

@@ -24,6 +24,7 @@ import org.openqa.selenium.Keys;
 import org.openqa.selenium.NoSuchElementException;
 import org.openqa.selenium.OutputType;
 import org.openqa.selenium.StaleElementReferenceException;
+import org.openqa.selenium.WebDriverException;
 import org.openqa.selenium.WebElement;
 import org.openqa.selenium.chrome.ChromeDriver;
 import org.openqa.selenium.chrome.ChromeDriverService;
@@ -67,6 +68,18 @@ final class Browser implements AutoCloseable {
 
     void open(String address) {
         driver.get(address);
+    }
+
+    /** Opens a page of a master that may still be starting. */
+    void openOnceThere(String address) {
+        await(address, () -> {
+            try {
+                open(address);
+                return !text(".brand").isEmpty();
+            } catch (WebDriverException e) {
+                return false; // nobody listens yet
+            }
+        });
     }
 
     @Nullable

@@ -36,7 +36,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
-import org.openqa.selenium.WebDriverException;
 
 /**
  * Every act of the console in a real browser, as viewer, operator and admin. Masters are processes with TLS and tokens, reached by one name;
@@ -67,14 +66,7 @@ class ConsoleActsIT {
             startMasters(masters, authority, work);
             startGroup("orders", 1, masters, authority, work);
             startGroup("old", 2, masters, authority, work);
-            browser.await("the login", () -> {
-                try {
-                    browser.open(ADDRESS + "/console/");
-                    return true;
-                } catch (WebDriverException e) {
-                    return false; // the master doesn't listen yet
-                }
-            });
+            browser.openOnceThere(ADDRESS + "/console/");
             logIn(Role.ADMIN);
             browser.await("h1", "All 2 groups take writes");
             assertThat(browser.complaints()).allMatch(said -> said.contains("401"));

@@ -1,11 +1,19 @@
 package org.haarbiter.trial;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
 import org.haarbiter.lab.DatabaseServer;
+import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -83,6 +91,35 @@ class ConsoleIT {
                 browser.await("h1", "the group took ");
                 browser.assertUsable("an old page");
             }
+        }
+        Arena.deleteWorkDirectory(work);
+    }
+
+    /** The one name that has two addresses on every machine is localhost. */
+    @Test
+    void thePageGoesOnWithAnotherMasterOfTheSameName() throws IOException {
+        assumeTrue(
+                NetworkInterface.getByInetAddress(InetAddress.getAllByName("::1")[0]) != null,
+                "this machine has no IPv6 on loopback");
+        Path work = Arena.newWorkDirectory("ha-arbiter-console-");
+        System.out.println("evidence is kept in " + work + " if this fails");
+        try (ConsoleMasters masters = new ConsoleMasters(work, 3);
+                Browser browser = new Browser()) {
+            masters.adminHosts.putAll(Map.of(1, "127.0.0.1", 2, "[::1]"));
+            Map<String, ServerProcess> processes = new TreeMap<>();
+            for (int i = 1; i <= 3; i++) {
+                processes.put("m" + i, masters.start(i, "timing: {profile: normal}\n"));
+            }
+            browser.openOnceThere("http://localhost:" + ConsoleMasters.ADMIN + "/console/masters");
+            browser.await("main", "1 more may be lost");
+            String server = String.valueOf(
+                    browser.run(
+                            "window.stays = true; return fetch('/v1/masters?local=true').then(answer => answer.json()).then(its => its.answeredBy)"));
+            Objects.requireNonNull(processes.get(server)).kill9();
+            browser.await(".masters .unreachable", server);
+            browser.await("h1", " leads");
+            browser.await(".age", "live");
+            assertThat(browser.run("return window.stays")).as("the same page").isEqualTo(true);
         }
         Arena.deleteWorkDirectory(work);
     }

@@ -5,6 +5,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.haarbiter.lab.Host;
 import org.haarbiter.lab.ServerProcess;
@@ -17,6 +19,9 @@ final class ConsoleMasters implements AutoCloseable {
     static final int AGENTS = 17_201;
     static final int ADMIN = 17_301;
     private static final int DNS = 17_053;
+
+    /** By number, the masters whose admin port is at another host than their other ports. */
+    final Map<Integer, String> adminHosts = new TreeMap<>();
 
     private final Path work;
     private final int count;
@@ -44,7 +49,7 @@ final class ConsoleMasters implements AutoCloseable {
         StringBuilder settings = new StringBuilder("cluster-id: " + CLUSTER + "\nname: m" + number + "\nmasters:\n");
         for (int i = 1; i <= count; i++) {
             settings.append("  m%d: {raft: \"%s:%d\", agents: \"%s:%d\", admin: \"%s:%d\"}\n"
-                    .formatted(i, host(i), RAFT, host(i), AGENTS, host(i), ADMIN));
+                    .formatted(i, host(i), RAFT, host(i), AGENTS, adminHosts.getOrDefault(i, host(i)), ADMIN));
         }
         settings.append("""
         data-directory: raft

@@ -78,6 +78,21 @@ class AuditHistoryTest {
     }
 
     @Test
+    void aGroupsFilesAreReadAgainOnlyWhereTheStateDoesNotReachBack() throws IOException {
+        Path file = Files.writeString(directory.resolve("switches.jsonl"), lines(1, 2_030));
+        AuditHistory history = new AuditHistory(file, codec);
+        assertThat(history.of("orders", stateWith(31, 2_030), 5_000)).hasSize(2_030);
+        Files.delete(file);
+        assertThat(history.of("orders", stateWith(41, 2_040), 5_000))
+                .extracting(AuditEvent::index)
+                .containsExactlyElementsOf(indexes(1, 2_040));
+        Files.writeString(file, lines(1, 4_100));
+        assertThat(history.of("orders", stateWith(2_101, 4_100), 5_000))
+                .extracting(AuditEvent::index)
+                .containsExactlyElementsOf(indexes(1, 4_100));
+    }
+
+    @Test
     void aStateThatHasEverythingNeedsNoFile() throws IOException {
         AuditHistory.Past past = new AuditHistory(directory.resolve("none/switches.jsonl"), codec)
                 .since(0, stateWith(1, 3), event -> event.index() == 2 ? event : null, 100);

@@ -239,6 +239,13 @@ class StateCodecTest {
             ClusterState next = entry.applyTo(state, index++);
             assertThat(next).as("%s has an effect", entry).isNotEqualTo(state);
             assertThat(codec.state(codec.state(next))).isEqualTo(next);
+            ClusterState before = state;
+            assertThat(next.changedSince(before))
+                    .as("groups that %s changes", entry)
+                    .containsAll(next.groups().values().stream()
+                            .filter(group -> !group.equals(before.group(group.name())))
+                            .toList());
+            assertThat(next.changedSince(next)).isEmpty();
             state = next;
         }
         assertThat(codec.line(codec.line(state.recent().get(0))))

@@ -60,6 +60,18 @@ class MasterSettingsTest {
     }
 
     @Test
+    void theConsolesLinksLeadToTheWebOnly() throws IOException {
+        assertThat(read(MASTERS, "m1", "console: {address: \"https://Arbiter.example:7301\"}")
+                        .console()
+                        .host())
+                .isEqualTo("arbiter.example");
+        assertThatThrownBy(() -> read(MASTERS, "m1", "console: {links: {Logs: \"javascript:alert(1)\"}}"))
+                .hasMessageContaining("for Logs (must begin with http:// or https://");
+        assertThatThrownBy(() -> read(MASTERS, "m1", "console: {links: {Logs: \"https://logs/{host}\"}}"))
+                .hasMessageContaining("may have {group}, {member} and {site}");
+    }
+
+    @Test
     void theSampleIsRight() throws IOException {
         String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
         Path key = directory.resolve("zone-key.yaml");
