@@ -28,6 +28,8 @@
     <!-- Of Error Prone's checks only NullAway: the others take three times as long as the compiler. The profile 'thorough' has all. -->
     <errorprone.checks>-XepDisableAllChecks</errorprone.checks>
     <seeds>200</seeds>
+    <!-- Half of the test classes mostly wait. -->
+    <test.forks>4</test.forks>
     <netty.version>4.2.21.Final</netty.version>
     <protobuf.version>4.36.1</protobuf.version>
     <jackson.version>2.22.4</jackson.version>
@@ -232,8 +234,7 @@
           <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.5.4</version>
           <configuration>
             <trimStackTrace>false</trimStackTrace>
-            <!-- Half of the classes mostly wait. -->
-            <forkCount>2</forkCount>
+            <forkCount>${test.forks}</forkCount>
             <argLine>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dfork=${surefire.forkNumber} -Dseeds=${seeds}</argLine>
           </configuration>
         </plugin>
@@ -396,6 +397,8 @@
       <properties>
         <errorprone.checks>-Xep:NonApiType:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.checks>
         <seeds>2000</seeds>
+        <!-- So many seeds take both cores for a minute or two. -->
+        <test.forks>2</test.forks>
       </properties>
     </profile>
     <profile>
