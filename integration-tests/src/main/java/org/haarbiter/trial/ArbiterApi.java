@@ -1,6 +1,9 @@
 package org.haarbiter.trial;
 
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -47,7 +50,12 @@ public final class ArbiterApi {
 
     private final List<Endpoint> masters;
     private final Host host;
-    private final ObjectMapper json = new ObjectMapper();
+
+    /** A master of an earlier build, as in a test of upgrades, lacks the newer lists. */
+    private final ObjectMapper json = JsonMapper.builder()
+            .withConfigOverride(List.class, list -> list.setSetterInfo(JsonSetter.Value.forValueNulls(Nulls.AS_EMPTY)))
+            .build();
+
     private @Nullable IOException lastSilence;
 
     ArbiterApi(List<Endpoint> masters, Host host) {
