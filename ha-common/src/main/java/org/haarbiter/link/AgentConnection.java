@@ -1,7 +1,6 @@
 package org.haarbiter.link;
 
 import io.netty.channel.Channel;
-import java.util.Map;
 import java.util.function.Supplier;
 import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.wire.LinkWriter;
@@ -18,25 +17,24 @@ public final class AgentConnection {
     private final Channel channel;
     private final Newest<Supplier<LinkFrame>> answers = new Newest<>(Supplier::get);
 
-    /** The most messages of one owner that may wait. An attacker's messages may take up to a megabyte each. */
-    private static final int MOST_WAITING = 16;
-
-    /** The number of messages that wait to be processed, by {@link #owner}, on whichever connection they came. */
-    private final Map<Object, Integer> waiting;
-
+    private volatile Allowance allowance;
     private volatile CertificateNames names = CertificateNames.NONE;
     private volatile @Nullable PeerRules rules;
+    private volatile @Nullable String provenHost;
 
     // The rest belongs to the event loop.
     private String provenGroup = "";
     private String provenMember = "";
+    private boolean readsBriefs;
 
-    /** {@code waiting} is shared by all connections of a server. */
-    AgentConnection(long id, Endpoint remote, Channel channel, Map<Object, Integer> waiting) {
+    /** The answer that was last sent whole. */
+    private @Nullable Answer basis;
+
+    AgentConnection(long id, Endpoint remote, Channel channel, Allowance allowance) {
         this.id = id;
         this.remote = remote;
         this.channel = channel;
-        this.waiting = waiting;
+        this.allowance = allowance;
     }
 
     /** The connection's number. Numbers grow, and are unique in the life of the server. */
@@ -54,12 +52,26 @@ public final class AgentConnection {
      * replaces the one that waits; on a closed connection it is dropped.
      */
     public void send(Answer answer) {
-        send(() -> LinkWriter.frame(answer));
+        send(() -> frame(answer));
     }
 
     /** Sends an answer to a peer's request, as {@link #send(Answer)} does. */
     public void send(PeerAnswer answer) {
         send(() -> LinkWriter.frame(answer));
+    }
+
+    private LinkFrame frame(Answer answer) {
+        LinkFrame brief = readsBriefs && basis != null ? LinkWriter.brief(answer, basis) : null;
+        if (brief != null) {
+            return brief;
+        }
+        basis = answer;
+        return LinkWriter.frame(answer);
+    }
+
+    /** The agent has sent a brief heartbeat, so it reads brief answers. On the event loop. */
+    void readsBriefs() {
+        readsBriefs = true;
     }
 
     private void send(Supplier<LinkFrame> framing) {
@@ -68,10 +80,15 @@ public final class AgentConnection {
         }
     }
 
-    /** Notes the proven certificate: from now on the connection speaks only for the member that it names. On the event loop. */
-    void proven(CertificateNames owner, PeerRules how) {
+    /**
+     * Notes the proven certificate: from now on the connection speaks only for the member that it names. On the event loop.
+     *
+     * @param shared the allowance of all connections with this certificate
+     */
+    void proven(CertificateNames owner, PeerRules how, Allowance shared) {
         names = owner;
         rules = how;
+        allowance = shared;
     }
 
     /**
@@ -94,11 +111,11 @@ public final class AgentConnection {
     }
 
     /**
-     * The identity by which limits are counted. An agent that reconnects with the same certificate gets no new allowance. Without TLS
-     * each connection is its own owner, since many agents may have one address and nothing is proved.
+     * The sender's allowance. An agent that reconnects with the same certificate gets no new one. Without TLS each connection has its
+     * own, since many agents may have one address and nothing is proved.
      */
-    Object owner() {
-        return rules == null ? remote : names;
+    Allowance allowance() {
+        return allowance;
     }
 
     /** The names in the agent's certificate; none before the certificate is proved, and without TLS. */
@@ -108,21 +125,22 @@ public final class AgentConnection {
 
     /** True if the agent's certificate is that of a process at this host. Also true without TLS, where nothing is proved. */
     public boolean at(String host) {
-        return rules == null || names.at(host);
+        if (rules == null || host.equals(provenHost)) {
+            return true;
+        }
+        boolean named = names.at(host);
+        provenHost = named ? host : provenHost;
+        return named;
     }
 
     /** Counts one more message as waiting to be processed, until {@link #lookedAt}. False if too many wait: the message is to be dropped. */
     public boolean waits() {
-        if (waiting.merge(owner(), 1, Integer::sum) <= MOST_WAITING) {
-            return true;
-        }
-        lookedAt();
-        return false;
+        return allowance.waits();
     }
 
     /** Counts one waiting message as processed. For any thread. */
     public void lookedAt() {
-        waiting.computeIfPresent(owner(), (who, count) -> count == 1 ? null : count - 1);
+        allowance.lookedAt();
     }
 
     /** Gives up the connection; the agent will connect anew. */

@@ -2,7 +2,6 @@ package org.haarbiter.link;
 
 import com.google.protobuf.CodedOutputStream;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufOutputStream;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.MessageToByteEncoder;
@@ -33,8 +32,9 @@ final class FrameEncoder extends MessageToByteEncoder<LinkFrame> {
 
     @Override
     protected void encode(ChannelHandlerContext context, LinkFrame frame, ByteBuf out) throws IOException {
-        try (ByteBufOutputStream stream = new ByteBufOutputStream(out)) {
-            frame.writeDelimitedTo(stream);
-        }
+        int length = frame.getSerializedSize();
+        byte[] bytes = new byte[CodedOutputStream.computeUInt32SizeNoTag(length) + length];
+        CodedOutputStream.newInstance(bytes).writeMessageNoTag(frame);
+        out.writeBytes(bytes);
     }
 }

@@ -1,7 +1,6 @@
 package org.haarbiter.link;
 
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.EventLoop;
@@ -43,7 +42,7 @@ final class Frames {
 
     /** Writes and flushes; a write that fails goes to {@code exceptionCaught}, which closes the connection. */
     static void send(Channel channel, LinkFrame frame) {
-        channel.writeAndFlush(frame).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
+        var unused = channel.writeAndFlush(frame, channel.voidPromise());
     }
 
     /** Runs a task on the event loop. Drops the task if the loop has ended, as then nobody is left to hear of it. */

@@ -3,7 +3,6 @@ package org.haarbiter.link;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
-import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
@@ -28,6 +27,7 @@ import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.wire.LinkReader;
 import org.haarbiter.wire.LinkWriter;
 import org.haarbiter.wire.WireException;
+import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerRequest;
@@ -47,11 +47,13 @@ public final class LinkClient implements AutoCloseable {
     /** A message that goes out on all links. The first link that is ready makes its frame, and the other links reuse it. */
     private static final class Outgoing {
         private final Supplier<LinkFrame> framing;
+        private final @Nullable Heartbeat heartbeat;
         private final long sinceNanos;
         private @Nullable LinkFrame frame;
 
-        Outgoing(Supplier<LinkFrame> framing, long sinceNanos) {
+        Outgoing(Supplier<LinkFrame> framing, @Nullable Heartbeat heartbeat, long sinceNanos) {
             this.framing = framing;
+            this.heartbeat = heartbeat;
             this.sinceNanos = sinceNanos;
         }
 
@@ -74,7 +76,7 @@ public final class LinkClient implements AutoCloseable {
     private final EventLoop loop;
     private final Ticker ticker;
     private final LinkClientListener listener;
-    private final Pace pace;
+    private final Allowance allowance;
     private final Newest<Outgoing> messages = new Newest<>(this::frame);
 
     private volatile boolean connected;
@@ -116,7 +118,7 @@ public final class LinkClient implements AutoCloseable {
         this.loop = links.group().next();
         this.ticker = ticker;
         this.listener = listener;
-        this.pace = new Pace(settings, ticker);
+        this.allowance = new Allowance(settings, ticker);
     }
 
     /** Begins to connect, and goes on until {@link #close}. Call it once. */
@@ -149,18 +151,19 @@ public final class LinkClient implements AutoCloseable {
 
     /** Sends a heartbeat on each of these links, as {@link #send(Heartbeat)} does. The links share one clock; the frame is made once. */
     public static void sendToAll(Collection<LinkClient> masters, Heartbeat heartbeat) {
-        sendToAll(masters, () -> LinkWriter.frame(heartbeat));
+        sendToAll(masters, () -> LinkWriter.frame(heartbeat), heartbeat);
     }
 
     /** Sends a request to other agents of the group, as {@link #send(Heartbeat)} does. */
     public static void sendToAll(Collection<LinkClient> peers, PeerRequest request) {
-        sendToAll(peers, () -> LinkWriter.frame(request));
+        sendToAll(peers, () -> LinkWriter.frame(request), null);
     }
 
-    private static void sendToAll(Collection<LinkClient> links, Supplier<LinkFrame> framing) {
+    private static void sendToAll(
+            Collection<LinkClient> links, Supplier<LinkFrame> framing, @Nullable Heartbeat heartbeat) {
         Outgoing outgoing = null;
         for (LinkClient link : links) {
-            outgoing = outgoing == null ? new Outgoing(framing, link.ticker.nanos()) : outgoing;
+            outgoing = outgoing == null ? new Outgoing(framing, heartbeat, link.ticker.nanos()) : outgoing;
             link.send(outgoing);
         }
     }
@@ -185,19 +188,17 @@ public final class LinkClient implements AutoCloseable {
     private @Nullable LinkFrame frame(Outgoing outgoing) {
         // What an agent that stood still said before must not be heard as if it were said now.
         long ageNanos = ticker.nanos() - outgoing.sinceNanos;
-        return ageNanos > TimeUnit.MILLISECONDS.toNanos(settings.deadMillis()) ? null : outgoing.frame();
+        Handler connection = talking;
+        return connection == null || ageNanos > TimeUnit.MILLISECONDS.toNanos(settings.deadMillis())
+                ? null
+                : connection.frame(outgoing);
     }
 
     private void flush() {
         // A write that fails at once closes the channel, and then there is none any more.
         Channel open = ready;
         if (open != null) {
-            if (talking != null) {
-                talking.pingWithHeartbeat(open);
-            }
             messages.flush(open);
-            // A ping may have been written although the heartbeat was too old to go.
-            open.flush();
         }
     }
 
@@ -310,8 +311,14 @@ public final class LinkClient implements AutoCloseable {
     private final class Handler extends SimpleChannelInboundHandler<LinkFrame> {
         private @Nullable String reason;
         private int unheardTicks;
-        private int unheardHeartbeats;
-        private boolean pinged;
+        private boolean readsBriefs;
+
+        /** The heartbeat that was last sent whole. */
+        private @Nullable Heartbeat basis;
+
+        /** The answer that last came whole. */
+        private @Nullable Answer answered;
+
         private boolean open;
         private boolean heard;
         private boolean gaveUp;
@@ -359,7 +366,6 @@ public final class LinkClient implements AutoCloseable {
             talking = this;
             nextTick(context);
             Frames.send(context.channel(), LinkWriter.ping());
-            pinged = true;
             flush();
         }
 
@@ -387,30 +393,28 @@ public final class LinkClient implements AutoCloseable {
                 var unused = context.close();
                 return;
             }
-            if (unheardTicks >= 2 && !pinged && context.channel().isWritable()) {
+            if (unheardTicks >= 2 && context.channel().isWritable()) {
                 Frames.send(context.channel(), LinkWriter.ping());
             }
-            pinged = false;
             nextTick(context);
         }
 
-        /**
-         * Pings a master that has nothing to answer. The ping goes out with a heartbeat, while the thread is awake anyway. Only every third
-         * heartbeat has one, since each ping and each answer costs both sides about as much as a heartbeat.
-         */
-        private void pingWithHeartbeat(Channel channel) {
-            if (unheardHeartbeats >= 2 && !pinged && channel.isWritable()) {
-                channel.write(LinkWriter.ping()).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
-                pinged = true;
+        /** The frame of a message on this connection: a brief one if the master knows all but its figures. */
+        private LinkFrame frame(Outgoing outgoing) {
+            Heartbeat heartbeat = outgoing.heartbeat;
+            LinkFrame brief =
+                    heartbeat != null && basis != null && readsBriefs ? LinkWriter.brief(heartbeat, basis) : null;
+            if (brief != null) {
+                return brief;
             }
-            unheardHeartbeats++;
+            basis = heartbeat;
+            return outgoing.frame();
         }
 
         /** True if the frame is to be read. Drops frames that came in with the end of the handshake of a peer with the wrong identity. */
         boolean admits(ChannelHandlerContext context, int bytes) {
-            return !refused
-                    && pace.admits(
-                            remote,
+            boolean read = !refused
+                    && allowance.admits(
                             bytes,
                             context.channel(),
                             () -> LOG.warn(
@@ -418,25 +422,34 @@ public final class LinkClient implements AutoCloseable {
                                     what,
                                     remote,
                                     settings.framesPerSecond()));
+            // A frame that is dropped may be the basis of the next.
+            answered = read ? answered : null;
+            return read;
         }
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, LinkFrame frame) throws WireException {
             unheardTicks = 0;
-            unheardHeartbeats = 0;
+
             switch (frame.getBodyCase()) {
                 case ANSWER -> {
                     var answer = LinkReader.answer(frame.getAnswer());
+                    answered = answer;
                     heard();
                     listener.answer(remote, answer);
                 }
+                case BRIEF_ANSWER -> listener.answer(remote, LinkReader.answer(frame.getBriefAnswer(), answered));
                 case PEER_ANSWER -> {
                     var answer = LinkReader.answer(frame.getPeerAnswer());
                     heard();
                     listener.answer(remote, answer);
                 }
-                case PONG -> heard();
-                case HEARTBEAT, PEER_REQUEST, PING, BODY_NOT_SET ->
+                case PONG -> {
+                    readsBriefs = frame.getPong().getReadsBriefs();
+                    basis = frame.getPong().getLacksBasis() ? null : basis;
+                    heard();
+                }
+                case HEARTBEAT, BRIEF, PEER_REQUEST, PING, BODY_NOT_SET ->
                     throw new WireException("frame: " + frame.getBodyCase() + " (must be an answer or a pong)");
             }
         }

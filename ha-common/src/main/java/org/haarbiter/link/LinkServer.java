@@ -19,6 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.time.Ticker;
@@ -45,7 +46,17 @@ public final class LinkServer implements AutoCloseable {
     private static final int MOST_OF_CERTIFICATE = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(LinkServer.class);
-    private static final int BACKLOG = 1024;
+    private static final int BACKLOG = 4096;
+
+    /** The number of connections from which on a thread rests between two rounds. */
+    private static final int MANY = 200;
+
+    private static final long REST_NANOS = 5_000_000;
+
+    /** The rest while a whole heartbeat came less than {@link #NEWS_NANOS} ago. */
+    private static final long SHORT_REST_NANOS = 500_000;
+
+    private static final long NEWS_NANOS = 100_000_000;
 
     private final Endpoint bind;
     private final @Nullable Tls tls;
@@ -57,10 +68,10 @@ public final class LinkServer implements AutoCloseable {
     private final AtomicLong ids = new AtomicLong();
     private final Entrance entrance;
 
-    /** The pace and the waiting messages are both counted by {@link AgentConnection#owner}, so that no agent gets more by reconnecting. */
-    private final Pace pace;
+    private final LatelyUsed<CertificateNames, Allowance> allowances;
 
-    private final Map<Object, Integer> waiting = new ConcurrentHashMap<>();
+    /** The end of the reading round of each thread. */
+    private final ThreadLocal<RoundEnd> roundEnds = ThreadLocal.withInitial(RoundEnd::new);
 
     /** The check of which peers may speak here at all. */
     private final PeerCheck callers;
@@ -89,7 +100,7 @@ public final class LinkServer implements AutoCloseable {
         this.ticker = ticker;
         this.listener = listener;
         this.entrance = entrance(tls, settings, ticker);
-        this.pace = new Pace(settings, ticker);
+        this.allowances = new LatelyUsed<>(2 * settings.maxConnections());
         this.loops = new MultiThreadIoEventLoopGroup(
                 threads, new DefaultThreadFactory("link-server", true), NioIoHandler.newFactory());
         this.ownLoops = true;
@@ -112,7 +123,7 @@ public final class LinkServer implements AutoCloseable {
         this.ticker = ticker;
         this.listener = listener;
         this.entrance = entrance(tls, settings, ticker);
-        this.pace = new Pace(settings, ticker);
+        this.allowances = new LatelyUsed<>(2 * settings.maxConnections());
         this.loops = links.group();
         this.ownLoops = false;
         this.callers = tls == null
@@ -191,7 +202,8 @@ public final class LinkServer implements AutoCloseable {
             SslHandler handler = tls.server().newHandler(channel.alloc(), entrance.handshakes(channel));
             entrance.encrypt(channel, handler, settings.connectMillis());
         }
-        Handler handler = new Handler(new AgentConnection(ids.incrementAndGet(), remote, channel, waiting));
+        Handler handler = new Handler(
+                new AgentConnection(ids.incrementAndGet(), remote, channel, new Allowance(settings, ticker)));
         Frames.addTo(channel.pipeline(), settings.frameBytes(), handler::admits);
         channel.pipeline().addLast(handler);
     }
@@ -208,9 +220,40 @@ public final class LinkServer implements AutoCloseable {
         return fits;
     }
 
+    /**
+     * Runs after a thread has read all connections that had something. With many agents it then rests a moment, so that the next round
+     * finds several heartbeats. Waking a thread takes longer than reading a heartbeat does.
+     */
+    private final class RoundEnd implements Runnable {
+        private boolean awaited;
+        private long newsNanos = ticker.nanos();
+
+        void await(Executor thread) {
+            if (!awaited) {
+                awaited = true;
+                thread.execute(this);
+            }
+        }
+
+        /** A whole heartbeat came: a switch may have begun, and each of its steps waits for a round. */
+        void news() {
+            newsNanos = ticker.nanos();
+        }
+
+        @Override
+        public void run() {
+            awaited = false;
+            listener.roundEnded();
+            if (connections() >= MANY) {
+                LockSupport.parkNanos(ticker.nanos() - newsNanos < NEWS_NANOS ? SHORT_REST_NANOS : REST_NANOS);
+            }
+        }
+    }
+
     private final class Handler extends SimpleChannelInboundHandler<LinkFrame> {
         private final AgentConnection agent;
         private final LinkReader reader = new LinkReader();
+        private final RoundEnd roundEnd = roundEnds.get();
         private boolean connected;
         private boolean heard;
 
@@ -243,7 +286,7 @@ public final class LinkServer implements AutoCloseable {
                         var unused = context.close();
                     } else if (tls.guard(session, context.channel())) {
                         entrance.proved(context.channel());
-                        agent.proven(names, tls.rules());
+                        agent.proven(names, tls.rules(), allowances.of(names, () -> new Allowance(settings, ticker)));
                         connected(context);
                     }
                 } else if (handshake.isSuccess()) {
@@ -283,26 +326,32 @@ public final class LinkServer implements AutoCloseable {
         /** True if the frame is to be read. Drops frames that came in with the end of a handshake whose peer wasn't accepted. */
         boolean admits(ChannelHandlerContext context, int bytes) {
             return connected
-                    && pace.admits(
-                            agent.owner(),
-                            bytes,
-                            context.channel(),
-                            () -> refused(
-                                    PortLimits.Reason.RATE,
-                                    "more than " + settings.framesPerSecond()
-                                            + " messages a second; it is read more slowly"));
+                    && agent.allowance()
+                            .admits(
+                                    bytes,
+                                    context.channel(),
+                                    () -> refused(
+                                            PortLimits.Reason.RATE,
+                                            "more than " + settings.framesPerSecond()
+                                                    + " messages a second; it is read more slowly"));
         }
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, LinkFrame frame) throws WireException {
             switch (frame.getBodyCase()) {
                 case HEARTBEAT -> {
-                    heard = true;
-                    Heartbeat heartbeat = reader.heartbeat(frame.getHeartbeat());
-                    pace.count(agent.owner(), reader.ranges());
-                    agent.mustSpeakFor(
-                            heartbeat.sighting().group(), heartbeat.sighting().member());
-                    listener.heartbeat(agent, heartbeat, ticker.nanos());
+                    roundEnd.news();
+                    heard(context, reader.heartbeat(frame.getHeartbeat()));
+                }
+                case BRIEF -> {
+                    agent.readsBriefs();
+                    Heartbeat heartbeat = reader.heartbeat(frame.getBrief());
+                    if (heartbeat != null) {
+                        heard(context, heartbeat);
+                    } else if (context.channel().isWritable()) {
+                        // Its basis was dropped, as one of too many frames.
+                        Frames.send(context.channel(), LinkWriter.lacksBasis());
+                    }
                 }
                 case PEER_REQUEST -> {
                     heard = true;
@@ -317,10 +366,19 @@ public final class LinkServer implements AutoCloseable {
                         Frames.send(context.channel(), LinkWriter.pong());
                     }
                 }
-                case ANSWER, PEER_ANSWER, PONG, BODY_NOT_SET ->
+                case ANSWER, BRIEF_ANSWER, PEER_ANSWER, PONG, BODY_NOT_SET ->
                     throw new WireException(
                             "frame: " + frame.getBodyCase() + " (must be a heartbeat, a request or a ping)");
             }
+        }
+
+        private void heard(ChannelHandlerContext context, Heartbeat heartbeat) throws WireException {
+            heard = true;
+            agent.allowance().count(reader.ranges());
+            agent.mustSpeakFor(
+                    heartbeat.sighting().group(), heartbeat.sighting().member());
+            listener.heartbeat(agent, heartbeat, ticker.nanos());
+            roundEnd.await(context.executor());
         }
 
         @Override

@@ -29,4 +29,7 @@ public interface LinkServerListener {
 
     /** The connection is gone; answers to it are dropped. */
     void disconnected(AgentConnection agent);
+
+    /** The thread has passed on all heartbeats that had come. Whoever collects them for another thread wakes that thread now. */
+    default void roundEnded() {}
 }

@@ -55,15 +55,18 @@ public record LinkSettings(
 
     /** The settings that fit the timing. Nothing waits for a dead master to be noticed: the other masters hear every heartbeat, too. */
     public static LinkSettings of(Timing timing) {
+        // A few looks tell a dead master; each wakes the agent up.
+        int look = Math.max(timing.heartbeatMillis(), 2 * timing.silenceMillis() / 3);
         return new LinkSettings(
-                // A few looks tell a dead master; each wakes the agent up.
-                Math.max(timing.heartbeatMillis(), 2 * timing.silenceMillis() / 3),
-                2 * timing.silenceMillis(),
+                look,
+                // The ping goes out at the second look, and a busy master has two more for its pong.
+                4 * look,
                 // One lost SYN is sent again after a second.
                 Math.max(1500, timing.silenceMillis()),
                 // Long: the silence is judged by the leader's rules. This only frees what nobody uses any more.
                 Math.max(10_000, 3 * timing.silenceMillis()),
-                10_000,
+                // 10,000 agents, and the lost connections of many of them.
+                16_000,
                 2_000,
                 framesPerSecond(timing),
                 FRAMES_AT_ONCE,

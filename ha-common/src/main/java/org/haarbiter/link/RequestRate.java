@@ -1,9 +1,5 @@
 package org.haarbiter.link;
 
-import java.util.Iterator;
-import java.util.LinkedHashMap;
-import java.util.Map;
-
 /**
  * Limits the requests of each address, or of each certificate's owner: a burst, and a rate per second from then on. Remembers a
  * bounded number of senders, and first forgets the sender that was quiet longest. For any thread.
@@ -12,14 +8,36 @@ public final class RequestRate {
     private static final int MOST = 10_000;
     private static final double NANOS_PER_SECOND = 1e9;
 
-    private static final class Bucket {
-        double left;
-        long nanos;
+    /** The allowance of one sender. For any thread. */
+    static final class Bucket {
+        private final int burst;
+        private final int perSecond;
+        private double left;
+        private long nanos;
+
+        Bucket(int burst, int perSecond, long nowNanos) {
+            this.burst = burst;
+            this.perSecond = perSecond;
+            this.left = burst;
+            this.nanos = nowNanos;
+        }
+
+        /** True if the request may be served. A heavy one may overdraw the allowance, which later ones then wait for. */
+        synchronized boolean take(int weight, long nowNanos) {
+            long elapsed = Math.max(0, nowNanos - nanos);
+            left = Math.min(burst, left + elapsed / NANOS_PER_SECOND * perSecond);
+            nanos += elapsed;
+            if (left < 1) {
+                return false;
+            }
+            left -= weight;
+            return true;
+        }
     }
 
     private final int burst;
     private final int perSecond;
-    private final Map<Object, Bucket> buckets = new LinkedHashMap<>(16, 0.75f, true);
+    private final LatelyUsed<String, Bucket> buckets = new LatelyUsed<>(MOST);
 
     /** Creates a limit; {@code burst} and {@code perSecond} are 1 or more. */
     public RequestRate(int burst, int perSecond) {
@@ -29,35 +47,6 @@ public final class RequestRate {
 
     /** Counts one more request of this address; false if it exceeds the limit. {@code nowNanos} is monotonic. */
     public boolean take(String address, long nowNanos) {
-        return take(address, 1, nowNanos);
-    }
-
-    /**
-     * Counts a request that weighs as much as several; false if it exceeds the limit.
-     *
-     * @param who the address or the names, with {@code equals}
-     * @param weight 1 or more. If less allowance is left, the request is still taken, and more time must pass before the next
-     */
-    synchronized boolean take(Object who, int weight, long nowNanos) {
-        Bucket bucket = buckets.get(who);
-        if (bucket == null) {
-            bucket = new Bucket();
-            bucket.left = burst;
-            bucket.nanos = nowNanos;
-            buckets.put(who, bucket);
-            if (buckets.size() > MOST) {
-                Iterator<Bucket> oldest = buckets.values().iterator();
-                oldest.next();
-                oldest.remove();
-            }
-        }
-        long elapsed = Math.max(0, nowNanos - bucket.nanos);
-        bucket.left = Math.min(burst, bucket.left + elapsed / NANOS_PER_SECOND * perSecond);
-        bucket.nanos += elapsed;
-        if (bucket.left < 1) {
-            return false;
-        }
-        bucket.left -= weight;
-        return true;
+        return buckets.of(address, () -> new Bucket(burst, perSecond, nowNanos)).take(1, nowNanos);
     }
 }

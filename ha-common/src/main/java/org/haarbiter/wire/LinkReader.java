@@ -40,6 +40,7 @@ public final class LinkReader {
     private String lastText = "";
     private String lastPosition = "";
     private int ranges;
+    private @Nullable Heartbeat basis;
 
     /**
      * Reads a heartbeat.
@@ -51,11 +52,41 @@ public final class LinkReader {
             throw new WireException("heartbeat.sighting", "missing", "given");
         }
         ranges = 0;
-        return new Heartbeat(
+        Heartbeat whole = new Heartbeat(
                 message.getSession(),
                 positive("heartbeat.sequence", message.getSequence()),
                 positive("heartbeat.look_answered", message.getLookAnswered()),
                 sighting(message.getSighting()));
+        basis = whole;
+        return whole;
+    }
+
+    /**
+     * Reads a brief heartbeat. All but its figures are the very objects of its basis.
+     *
+     * @return null if its basis isn't the whole heartbeat that was read last
+     * @throws WireException naming the field that is out of range
+     */
+    public @Nullable Heartbeat heartbeat(BriefMessage message) throws WireException {
+        Heartbeat whole = basis;
+        if (whole == null || whole.sequence() != message.getBasis()) {
+            return null;
+        }
+        ranges = 0;
+        PositionKind kind = whole.sighting().positionKind();
+        String received = position("brief.received", kind, message.getReceived());
+        return new Heartbeat(
+                whole.session(),
+                positive("brief.sequence", message.getSequence()),
+                positive("brief.look_answered", message.getLookAnswered()),
+                whole.sighting()
+                        .withFigures(
+                                received,
+                                message.hasApplied() ? position("brief.applied", kind, message.getApplied()) : received,
+                                orUnknown("brief.lag_millis", message.getLagMillis()),
+                                orUnknown("brief.source_heard_millis", message.getSourceHeardMillis()),
+                                orUnknown("brief.waiting_millis", message.getWaitingMillis()),
+                                orUnknown("brief.asked_millis", message.getAskedMillis())));
     }
 
     /** How many ranges the positions of the last heartbeat had. */
@@ -74,6 +105,24 @@ public final class LinkReader {
         }
         return new Answer(
                 message.getSession(), positive("answer.sequence", message.getSequence()), goal(message.getGoal()));
+    }
+
+    /**
+     * Reads a brief answer.
+     *
+     * @param basis the whole answer before it; null if there was none, or a frame was dropped since
+     * @throws WireException without a basis, or naming the field that is out of range
+     */
+    public static Answer answer(BriefAnswerMessage message, @Nullable Answer basis) throws WireException {
+        if (basis == null) {
+            throw new WireException("frame", "a brief answer", "a whole one first");
+        }
+        return new Answer(
+                basis.session(),
+                positive("brief_answer.sequence", message.getSequence()),
+                basis.goal()
+                        .withPrimaryPosition(bounded(
+                                "brief_answer.primary_position", message.getPrimaryPosition(), WireLimits.POSITION)));
     }
 
     private Sighting sighting(SightingMessage message) throws WireException {

@@ -20,6 +20,7 @@ import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
 import org.haarbiter.words.Sighting;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Translates words to wire messages. Sentences for people are cut to {@link WireLimits}, since a long error text must not keep a
@@ -29,8 +30,8 @@ import org.haarbiter.words.Sighting;
 public final class LinkWriter {
     private static final LinkFrame PING =
             LinkFrame.newBuilder().setPing(PingMessage.getDefaultInstance()).build();
-    private static final LinkFrame PONG =
-            LinkFrame.newBuilder().setPong(PongMessage.getDefaultInstance()).build();
+    private static final LinkFrame PONG = pong(false);
+    private static final LinkFrame LACKS_BASIS = pong(true);
 
     private LinkWriter() {}
 
@@ -53,6 +54,53 @@ public final class LinkWriter {
                         .setLookAnswered(heartbeat.lookAnswered())
                         .setSighting(message(heartbeat.sighting())))
                 .build();
+    }
+
+    /**
+     * The brief frame of a heartbeat, which holds only its figures.
+     *
+     * @param basis the heartbeat that was last sent whole on this connection
+     * @return null if the heartbeat says anything else than its basis, and must be sent whole
+     */
+    public static @Nullable LinkFrame brief(Heartbeat heartbeat, Heartbeat basis) {
+        Sighting sighting = heartbeat.sighting();
+        if (heartbeat.session() != basis.session() || !sighting.sameButForFigures(basis.sighting())) {
+            return null;
+        }
+        BriefMessage.Builder message = BriefMessage.newBuilder()
+                .setBasis(basis.sequence())
+                .setSequence(heartbeat.sequence())
+                .setLookAnswered(heartbeat.lookAnswered())
+                .setReceived(sighting.received())
+                .setLagMillis(sighting.lagMillis())
+                .setSourceHeardMillis(sighting.sourceHeardMillis())
+                .setWaitingMillis(sighting.waitingMillis())
+                .setAskedMillis(sighting.peering().askedMillis());
+        if (!sighting.applied().equals(sighting.received())) {
+            message.setApplied(sighting.applied());
+        }
+        return LinkFrame.newBuilder().setBrief(message).build();
+    }
+
+    /**
+     * The brief frame of an answer.
+     *
+     * @param basis the answer that was last sent whole on this connection
+     * @return null if the answer says anything else than its basis, and must be sent whole
+     */
+    public static @Nullable LinkFrame brief(Answer answer, Answer basis) {
+        return answer.session() == basis.session() && answer.goal().sameButForPosition(basis.goal())
+                ? LinkFrame.newBuilder()
+                        .setBriefAnswer(BriefAnswerMessage.newBuilder()
+                                .setSequence(answer.sequence())
+                                .setPrimaryPosition(answer.goal().primaryPosition()))
+                        .build()
+                : null;
+    }
+
+    /** The answer to a brief heartbeat whose basis wasn't read. */
+    public static LinkFrame lacksBasis() {
+        return LACKS_BASIS;
     }
 
     /** The answer's frame. */
@@ -289,5 +337,11 @@ public final class LinkWriter {
 
     private static String cut(String sentence) {
         return Printable.cut(sentence, WireLimits.SENTENCE);
+    }
+
+    private static LinkFrame pong(boolean lacksBasis) {
+        return LinkFrame.newBuilder()
+                .setPong(PongMessage.newBuilder().setReadsBriefs(true).setLacksBasis(lacksBasis))
+                .build();
     }
 }

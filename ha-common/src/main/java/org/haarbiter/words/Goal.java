@@ -1,6 +1,7 @@
 package org.haarbiter.words;
 
 import java.util.Collections;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -86,5 +87,37 @@ public record Goal(
                 peers,
                 reason,
                 members);
+    }
+
+    /** A copy with another position of the primary. */
+    public Goal withPrimaryPosition(String position) {
+        return new Goal(
+                term,
+                epoch,
+                role,
+                source,
+                upTo,
+                leaseMillis,
+                acknowledgers,
+                acknowledges,
+                position,
+                peers,
+                reason,
+                others);
+    }
+
+    /** True if the two differ at most in the primary's position. */
+    public boolean sameButForPosition(Goal other) {
+        return term == other.term
+                && epoch == other.epoch
+                && role == other.role
+                && Objects.equals(source, other.source)
+                && upTo.equals(other.upTo)
+                && leaseMillis == other.leaseMillis
+                && acknowledgers == other.acknowledgers
+                && acknowledges == other.acknowledges
+                && Objects.equals(peers, other.peers)
+                && reason.equals(other.reason)
+                && Objects.equals(others, other.others);
     }
 }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A MySQL GTID set: for each source (a UUID, with an optional tag since 8.3) the ranges of transaction numbers. Written
@@ -13,19 +14,96 @@ import java.util.regex.Pattern;
  */
 public final class GtidSet implements Position {
     private static final int UUID_LENGTH = 36;
+
+    /** No number of this many digits overflows a long. */
+    private static final int MOST_DIGITS = 18;
+
     private static final Pattern TAG = Pattern.compile("[a-z_][a-z0-9_]{0,31}");
 
     /** A closed range of transaction numbers, both at least 1. */
     private record Range(long first, long last) {}
 
     /** Key: {@code uuid} or {@code uuid:tag}, lower case. Ranges are sorted, disjoint and not adjacent. */
-    private final TreeMap<String, List<Range>> sources;
+    private @Nullable Parsed parsed;
+
+    /** The set as {@link #toString} writes it. This or {@link #parsed} is there, and each is made from the other when it is needed. */
+    private @Nullable String written;
+
+    /** Its final field lets any thread read what another has parsed. */
+    private record Parsed(TreeMap<String, List<Range>> sources) {}
 
     private GtidSet(TreeMap<String, List<Range>> sources) {
-        this.sources = sources;
+        this.parsed = new Parsed(sources);
+    }
+
+    private GtidSet(String written) {
+        this.written = written;
+    }
+
+    private TreeMap<String, List<Range>> sources() {
+        Parsed known = parsed;
+        if (known == null) {
+            known = new Parsed(sources(toString()));
+            parsed = known;
+        }
+        return known.sources();
     }
 
     static GtidSet parse(String text) {
+        // Most heartbeats bring a new position, which is replaced before any rule has compared it.
+        String line = text.replace(",\n", ",");
+        return isNormal(line) ? new GtidSet(line) : new GtidSet(sources(text));
+    }
+
+    /** True if the text is a set without tags, written exactly as {@link #toString} would. Allocates nothing. */
+    private static boolean isNormal(String text) {
+        int before = -1;
+        for (int at = 0; at < text.length(); ) {
+            if (!isUuid(text, at) || (before >= 0 && !ascend(text, before, at))) {
+                return false;
+            }
+            before = at;
+            int end = text.indexOf(',', at);
+            if (!areNormalRanges(text, at + UUID_LENGTH, end < 0 ? text.length() : end) || end == text.length() - 1) {
+                return false;
+            }
+            at = end < 0 ? text.length() : end + 1;
+        }
+        return true;
+    }
+
+    private static boolean ascend(String text, int first, int second) {
+        for (int i = 0; i < UUID_LENGTH; i++) {
+            if (text.charAt(first + i) != text.charAt(second + i)) {
+                return text.charAt(first + i) < text.charAt(second + i);
+            }
+        }
+        return false;
+    }
+
+    /** True for one or more of {@code :FIRST} and {@code :FIRST-LAST}, ascending, with gaps between them. */
+    private static boolean areNormalRanges(String text, int from, int to) {
+        long last = -1;
+        char lastSign = '-';
+        int at = from;
+        while (at < to) {
+            char sign = text.charAt(at++);
+            int digits = at;
+            long number = 0;
+            while (at < to && text.charAt(at) >= '0' && text.charAt(at) <= '9') {
+                number = number * 10 + text.charAt(at++) - '0';
+            }
+            boolean fits = sign == ':' ? number > last + 1 : sign == '-' && lastSign == ':' && number > last;
+            if (!fits || at == digits || at - digits > MOST_DIGITS || text.charAt(digits) == '0') {
+                return false;
+            }
+            last = number;
+            lastSign = sign;
+        }
+        return last > 0;
+    }
+
+    private static TreeMap<String, List<Range>> sources(String text) {
         TreeMap<String, List<Range>> sources = new TreeMap<>();
         for (String part : text.split(",", -1)) {
             String trimmed = part.strip();
@@ -50,16 +128,20 @@ public final class GtidSet implements Position {
             }
         }
         sources.replaceAll((source, ranges) -> normal(ranges));
-        return new GtidSet(sources);
+        return sources;
     }
 
     /** True if the text is a UUID in lower case. Each heartbeat has several UUIDs, so no regular expression is used. */
     private static boolean isUuid(String text) {
-        if (text.length() != UUID_LENGTH) {
+        return text.length() == UUID_LENGTH && isUuid(text, 0);
+    }
+
+    private static boolean isUuid(String text, int at) {
+        if (text.length() - at < UUID_LENGTH) {
             return false;
         }
         for (int i = 0; i < UUID_LENGTH; i++) {
-            char c = text.charAt(i);
+            char c = text.charAt(at + i);
             boolean dash = i == 8 || i == 13 || i == 18 || i == 23;
             if (dash ? c != '-' : (c < '0' || c > '9') && (c < 'a' || c > 'f')) {
                 return false;
@@ -103,12 +185,13 @@ public final class GtidSet implements Position {
 
     /** Everything that is in this set or the other. */
     public GtidSet plus(GtidSet other) {
-        TreeMap<String, List<Range>> union = new TreeMap<>(sources);
-        other.sources.forEach((source, ranges) -> union.merge(source, ranges, (mine, theirs) -> {
-            List<Range> both = new ArrayList<>(mine);
-            both.addAll(theirs);
-            return normal(both);
-        }));
+        TreeMap<String, List<Range>> union = new TreeMap<>(sources());
+        other.sources()
+                .forEach((source, ranges) -> union.merge(source, ranges, (mine, theirs) -> {
+                    List<Range> both = new ArrayList<>(mine);
+                    both.addAll(theirs);
+                    return normal(both);
+                }));
         return new GtidSet(union);
     }
 
@@ -129,8 +212,8 @@ public final class GtidSet implements Position {
                     "position: '" + other + "' (must be a MySQL GTID set to be compared with one)");
         }
         TreeMap<String, List<Range>> rest = new TreeMap<>();
-        sources.forEach((source, ranges) -> {
-            List<Range> left = without(ranges, set.sources.getOrDefault(source, List.of()));
+        sources().forEach((source, ranges) -> {
+            List<Range> left = without(ranges, set.sources().getOrDefault(source, List.of()));
             if (!left.isEmpty()) {
                 rest.put(source, left);
             }
@@ -141,7 +224,7 @@ public final class GtidSet implements Position {
     @Override
     public GtidSet promisedBy(Collection<String> writers, Position floor) {
         GtidSet rest = minus(floor);
-        TreeMap<String, List<Range>> foreign = new TreeMap<>(rest.sources);
+        TreeMap<String, List<Range>> foreign = new TreeMap<>(rest.sources());
         for (String writer : writers) {
             String uuid = writer.toLowerCase(java.util.Locale.ROOT);
             if (!isUuid(uuid)) {
@@ -176,7 +259,7 @@ public final class GtidSet implements Position {
 
     @Override
     public long transactions() {
-        return sources.values().stream()
+        return sources().values().stream()
                 .flatMap(List::stream)
                 .mapToLong(range -> range.last() - range.first() + 1)
                 .sum();
@@ -184,24 +267,34 @@ public final class GtidSet implements Position {
 
     @Override
     public boolean isEmpty() {
-        return sources.isEmpty();
+        String text = written;
+        return text == null ? sources().isEmpty() : text.isEmpty();
     }
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof GtidSet set && sources.equals(set.sources);
+        return other instanceof GtidSet set && toString().equals(set.toString());
     }
 
     @Override
     public int hashCode() {
-        return sources.hashCode();
+        return toString().hashCode();
     }
 
     @Override
     public String toString() {
+        String text = written;
+        if (text == null) {
+            text = write();
+            written = text;
+        }
+        return text;
+    }
+
+    private String write() {
         StringBuilder text = new StringBuilder();
         String uuid = "";
-        for (Map.Entry<String, List<Range>> source : sources.entrySet()) {
+        for (Map.Entry<String, List<Range>> source : sources().entrySet()) {
             String key = source.getKey();
             // As the server writes it, so that no text is longer than the one that it was read from.
             boolean tagged = !uuid.isEmpty() && key.startsWith(uuid);

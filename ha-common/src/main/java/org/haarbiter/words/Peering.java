@@ -1,6 +1,7 @@
 package org.haarbiter.words;
 
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,5 +22,14 @@ public record Peering(
     /** Copies the list. */
     public Peering {
         list = List.copyOf(list);
+    }
+
+    /** True if the two differ at most in {@link #askedMillis}. */
+    boolean sameButForFigures(Peering other) {
+        return Objects.equals(this, other.asked(askedMillis));
+    }
+
+    Peering asked(long millis) {
+        return millis == askedMillis ? this : new Peering(agent, list, rememberedEpoch, promised, millis);
     }
 }

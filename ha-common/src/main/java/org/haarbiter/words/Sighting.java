@@ -1,6 +1,7 @@
 package org.haarbiter.words;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -169,6 +170,54 @@ public record Sighting(
      */
     public boolean reached() {
         return !instance().isEmpty();
+    }
+
+    /**
+     * True if the two differ at most in the figures that move while all is well. These are the positions, the lag, and the times since
+     * the source was heard, a commit began to wait and a peer asked.
+     */
+    public boolean sameButForFigures(Sighting other) {
+        return Objects.equals(speaker, other.speaker)
+                && Objects.equals(server, other.server)
+                && Objects.equals(source(), other.source())
+                && receiving() == other.receiving()
+                && applying() == other.applying()
+                && Objects.equals(epochs, other.epochs)
+                && acknowledgers() == other.acknowledgers()
+                && acknowledgersRequired() == other.acknowledgersRequired()
+                && Objects.equals(contents, other.contents)
+                && priority == other.priority
+                && peering.sameButForFigures(other.peering)
+                && Objects.equals(guard, other.guard)
+                && Objects.equals(node, other.node)
+                && Objects.equals(problems, other.problems)
+                && Objects.equals(fitness, other.fitness);
+    }
+
+    /** A copy with other figures; see {@link #sameButForFigures}. The times are in ms, and -1 if unknown. */
+    public Sighting withFigures(
+            String received,
+            String applied,
+            long lagMillis,
+            long sourceHeardMillis,
+            long waitingMillis,
+            long askedMillis) {
+        return new Sighting(
+                speaker,
+                server,
+                new ReplicationStatus(
+                        source(), receiving(), applying(), received, applied, lagMillis, sourceHeardMillis),
+                epochs,
+                waitingMillis == waitingMillis()
+                        ? acknowledgements
+                        : new Acknowledgements(acknowledgers(), acknowledgersRequired(), waitingMillis),
+                contents,
+                priority,
+                peering.asked(askedMillis),
+                guard,
+                node,
+                problems,
+                fitness);
     }
 
     /** A copy with other problems. */

@@ -348,7 +348,7 @@ class LinkTest {
         Timing fast = Timing.Profile.FAST.timing();
         assertThat(LinkSettings.of(fast))
                 .isEqualTo(
-                        new LinkSettings(333, 1000, 1500, 10_000, 10_000, 2_000, 400, 1_000, WireLimits.FRAME_BYTES));
+                        new LinkSettings(333, 1332, 1500, 10_000, 16_000, 2_000, 400, 1_000, WireLimits.FRAME_BYTES));
     }
 
     @Test
