@@ -10,6 +10,7 @@
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
+    <dependency><groupId>org.pcollections</groupId><artifactId>pcollections</artifactId></dependency>
     <dependency><groupId>dnsjava</groupId><artifactId>dnsjava</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <!-- recvmmsg and SO_REUSEPORT for the authoritative server; elsewhere it runs on NIO. -->

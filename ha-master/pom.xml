@@ -39,6 +39,7 @@
       <groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>8.8.1</version><classifier>linux64</classifier>
     </dependency>
     <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId></dependency>
+    <dependency><groupId>org.pcollections</groupId><artifactId>pcollections</artifactId></dependency>
     <dependency><groupId>com.alipay.sofa</groupId><artifactId>bolt</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>

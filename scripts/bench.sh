@@ -140,6 +140,17 @@ case $command in
     build
     run_java org.haarbiter.trial.SiteLossBench "$@"
     ;;
+  storm)
+    need_build_tools
+    [[ " $* " != *" --sentinel "* ]] || "$home/scripts/install-servers.sh" redis >&2
+    build
+    run_java org.haarbiter.trial.StormBench "$@"
+    ;;
+  growth)
+    need_build_tools
+    build
+    run_java org.haarbiter.trial.GrowthBench "$@"
+    ;;
   fleet)
     need_build_tools
     build

@@ -25,6 +25,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.endpoints.EndpointRounds;
+import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.jspecify.annotations.Nullable;
 
@@ -558,7 +559,16 @@ final class SimMaster extends SimProcess {
     }
 
     private void sendAnswers() {
-        answering.takeAnswers().forEach(reply -> world.answer(this, reply.path(), reply.answer()));
+        for (Answering.Reply<SimAgent> reply : answering.takeAnswers()) {
+            SimServer server = reply.path().server;
+            Goal sent = reply.answer().goal();
+            Goal found = arbiter.goal(server.group.name, server.name);
+            // Whom a replica tries out may be told a tick late.
+            if (found != null && !found.withOthers(sent.others()).equals(sent)) {
+                throw new Truth.Violation("2 an answer says what is wanted now", "sent " + sent + ", wanted " + found);
+            }
+            world.answer(this, reply.path(), reply.answer());
+        }
     }
 
     /** Carries out an operator's command. */

@@ -35,6 +35,7 @@ class LayersTest {
                     "java.util.function..",
                     "java.util.stream..",
                     "org.jspecify..",
+                    "org.pcollections", // sorted maps that share what they have in common
                     "org.haarbiter.words..",
                     "org.haarbiter.agent.engine",
                     "org.haarbiter.agent.core..",
@@ -58,10 +59,10 @@ class LayersTest {
             .areAssignableTo(Thread.class)
             .orShould()
             .dependOnClassesThat()
-            .areAssignableTo(java.util.HashMap.class)
+            .belongToAnyOf(java.util.HashMap.class, java.util.IdentityHashMap.class, java.util.WeakHashMap.class)
             .orShould()
             .dependOnClassesThat()
-            .areAssignableTo(java.util.HashSet.class)
+            .belongToAnyOf(java.util.HashSet.class)
             .because("an order that changes between runs, or a clock, makes a decision unrepeatable");
 
     @ArchTest

@@ -99,7 +99,7 @@ final class BugList {
             bug(
                     "an answer goes out without a confirmation",
                     master("Answering"),
-                    "            unanswered.put(awaiting.key(), awaiting);\n",
+                    "            await(awaiting);\n",
                     "            answer(awaiting);\n",
                     12_000),
             bug(

@@ -44,7 +44,7 @@ import org.openqa.selenium.Keys;
 @Tag("servers")
 class ConsoleActsIT {
     private static final String NAME = "console.test";
-    private static final String ADDRESS = "https://" + NAME + ":" + ConsoleMasters.ADMIN;
+    private static final String ADDRESS = "https://" + NAME + ":" + LoopbackMasters.ADMIN;
     private static final String GROUP = "/groups/orders";
     private static final List<String> SITES = List.of("north", "south", "west");
     private static final Duration VALID = Duration.ofDays(100);
@@ -53,7 +53,7 @@ class ConsoleActsIT {
     private final Map<String, MemoryServer> servers = new TreeMap<>();
     private final Map<String, AgentNode> agents = new TreeMap<>();
     private final Set<String> done = new TreeSet<>();
-    private final Browser browser = new Browser("MAP " + NAME + " " + ConsoleMasters.host(3));
+    private final Browser browser = new Browser("MAP " + NAME + " " + LoopbackMasters.host(3));
 
     @Test
     void eachRoleMayDoItsActsAndNoOthers() throws Exception {
@@ -61,7 +61,7 @@ class ConsoleActsIT {
         System.out.println("evidence is kept in " + work + " if this fails");
         TestAuthority authority = new TestAuthority(work, "ours");
         try (browser;
-                ConsoleMasters masters = new ConsoleMasters(work, 3);
+                LoopbackMasters masters = new LoopbackMasters(work, 3);
                 ServerSocket web = new ServerSocket(0, 10_000, InetAddress.getLoopbackAddress())) {
             startMasters(masters, authority, work);
             startGroup("orders", 1, masters, authority, work);
@@ -90,7 +90,7 @@ class ConsoleActsIT {
         Arena.deleteWorkDirectory(work);
     }
 
-    private void startMasters(ConsoleMasters masters, TestAuthority authority, Path work) throws Exception {
+    private void startMasters(LoopbackMasters masters, TestAuthority authority, Path work) throws Exception {
         StringBuilder tokens = new StringBuilder();
         for (Role role : Role.values()) {
             byte[] hash =
@@ -104,7 +104,7 @@ class ConsoleActsIT {
             TlsSettings tls = authority.issue(
                     "m" + i,
                     "EC",
-                    "ip:" + ConsoleMasters.host(i) + ",uri:ha-arbiter://" + ConsoleMasters.CLUSTER + "/master/m" + i,
+                    "ip:" + LoopbackMasters.host(i) + ",uri:ha-arbiter://" + LoopbackMasters.CLUSTER + "/master/m" + i,
                     VALID);
             masters.start(i, """
         timing: {profile: normal, silence-millis: 3000, lease-millis: 10000}
@@ -129,7 +129,7 @@ class ConsoleActsIT {
         return role.word().repeat(8);
     }
 
-    private void startGroup(String group, int number, ConsoleMasters masters, TestAuthority authority, Path work)
+    private void startGroup(String group, int number, LoopbackMasters masters, TestAuthority authority, Path work)
             throws Exception {
         MemoryFleet fleet = new MemoryFleet();
         for (String site : SITES) {
@@ -143,7 +143,7 @@ class ConsoleActsIT {
             TlsSettings issued = authority.issue(
                     name,
                     "EC",
-                    "ip:" + host + ",uri:ha-arbiter://" + ConsoleMasters.CLUSTER + "/agent/" + group + "/" + name,
+                    "ip:" + host + ",uri:ha-arbiter://" + LoopbackMasters.CLUSTER + "/agent/" + group + "/" + name,
                     VALID);
             Path file = Files.writeString(work.resolve(name + ".yaml"), yaml(issued));
             TlsSettings tls = SettingsReader.file(file)
@@ -155,7 +155,7 @@ class ConsoleActsIT {
                             new MemoryEngine(fleet, server),
                             TIMING,
                             work.resolve(name),
-                            masters.at(ConsoleMasters.AGENTS),
+                            masters.at(LoopbackMasters.AGENTS),
                             Tls.load(tls),
                             Supervision.none()));
         }
@@ -384,7 +384,7 @@ class ConsoleActsIT {
         String other = follower.equals("m1") ? "m2" : "m1";
         act("remove-master", other);
         browser.await("two masters", () -> !browser.text(".masters").contains(other));
-        act("add-master", "", "raft", ConsoleMasters.host(other.equals("m1") ? 1 : 2) + ":" + ConsoleMasters.RAFT);
+        act("add-master", "", "raft", LoopbackMasters.host(other.equals("m1") ? 1 : 2) + ":" + LoopbackMasters.RAFT);
         browser.await(".masters", other);
     }
 

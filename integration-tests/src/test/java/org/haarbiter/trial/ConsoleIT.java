@@ -103,14 +103,14 @@ class ConsoleIT {
                 "this machine has no IPv6 on loopback");
         Path work = Arena.newWorkDirectory("ha-arbiter-console-");
         System.out.println("evidence is kept in " + work + " if this fails");
-        try (ConsoleMasters masters = new ConsoleMasters(work, 3);
+        try (LoopbackMasters masters = new LoopbackMasters(work, 3);
                 Browser browser = new Browser()) {
             masters.adminHosts.putAll(Map.of(1, "127.0.0.1", 2, "[::1]"));
             Map<String, ServerProcess> processes = new TreeMap<>();
             for (int i = 1; i <= 3; i++) {
                 processes.put("m" + i, masters.start(i, "timing: {profile: normal}\n"));
             }
-            browser.openOnceThere("http://localhost:" + ConsoleMasters.ADMIN + "/console/masters");
+            browser.openOnceThere("http://localhost:" + LoopbackMasters.ADMIN + "/console/masters");
             browser.await("main", "1 more may be lost");
             String server = String.valueOf(
                     browser.run(

@@ -18,7 +18,8 @@ import org.junit.jupiter.api.Test;
 @Tag("servers")
 class ConsolePictures {
     private static final Path PICTURES = Path.of("target", "console");
-    private static final String CONSOLE = "http://" + ConsoleMasters.host(1) + ":" + ConsoleMasters.ADMIN + "/console/";
+    private static final String CONSOLE =
+            "http://" + LoopbackMasters.host(1) + ":" + LoopbackMasters.ADMIN + "/console/";
     private static final int LOADS = 9;
 
     /** Thousands of heartbeats a second would take the processors that the browser is measured on. */
@@ -50,10 +51,10 @@ class ConsolePictures {
         Timing timing = SettingsReader.file(Files.writeString(work.resolve("timing.yaml"), settings))
                 .read(root -> Timing.read(root.section("timing")));
         browser.open("about:blank");
-        try (ConsoleMasters masters = new ConsoleMasters(work, 1);
-                PretendedFleet fleet = new PretendedFleet(groups, masters.at(ConsoleMasters.AGENTS), timing)) {
+        try (LoopbackMasters masters = new LoopbackMasters(work, 1);
+                PretendedFleet fleet = new PretendedFleet(groups, masters.at(LoopbackMasters.AGENTS), timing)) {
             masters.start(1, settings + "adopt-millis: 3000\n");
-            ArbiterApi api = new ArbiterApi(masters.at(ConsoleMasters.ADMIN), Host.here());
+            ArbiterApi api = new ArbiterApi(masters.at(LoopbackMasters.ADMIN), Host.here());
             browser.await("a leader", () -> api.status() != null);
             browser.open(CONSOLE);
             if (groups == 1) {

@@ -1,9 +1,7 @@
 package org.haarbiter.dns.server;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.EnumSet;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -11,6 +9,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.pcollections.PMap;
+import org.pcollections.TreePMap;
 
 /**
  * The whole contents of a zone at one serial number. Immutable; any thread. {@link #next} makes the zone's next state from this
@@ -35,7 +35,8 @@ public final class ZoneContents {
     private final long serial;
     private final StartOfAuthority authority;
     private final List<String> nameServers;
-    private final Map<String, List<RecordSet>> names;
+    /** Shared with the contents before and after, but for the names that differ. */
+    private final PMap<String, List<RecordSet>> names;
     /** The identity by which derived contents know these contents, so that they don't keep their predecessors alive. */
     private final Object identity = new Object();
 
@@ -48,7 +49,7 @@ public final class ZoneContents {
             long serial,
             StartOfAuthority authority,
             List<String> nameServers,
-            Map<String, List<RecordSet>> names,
+            PMap<String, List<RecordSet>> names,
             @Nullable Object madeFrom,
             Set<String> touched) {
         this.madeFrom = madeFrom;
@@ -68,7 +69,7 @@ public final class ZoneContents {
      * @param nameServers the names of the zone's servers, one or more; relative ones count from the zone
      */
     public static Builder of(String origin, long serial, StartOfAuthority authority, List<String> nameServers) {
-        return new Builder(origin(origin), serial, authority, List.copyOf(nameServers), new HashMap<>(), null);
+        return new Builder(origin(origin), serial, authority, List.copyOf(nameServers), TreePMap.empty(), null);
     }
 
     /** The zone's name in the form that this package uses: lower case, with a final dot. */
@@ -79,7 +80,7 @@ public final class ZoneContents {
 
     /** A builder that starts with the same names, under another serial number. */
     public Builder next(long nextSerial) {
-        return new Builder(origin, nextSerial, authority, nameServers, new HashMap<>(names), identity);
+        return new Builder(origin, nextSerial, authority, nameServers, names, identity);
     }
 
     /** The zone's name in small letters, with a final dot. */
@@ -104,7 +105,7 @@ public final class ZoneContents {
 
     /** Record sets by relative name in small letters, {@code @} being the zone itself. In no order. */
     public Map<String, List<RecordSet>> names() {
-        return Collections.unmodifiableMap(names);
+        return names;
     }
 
     /** True where the SOA record, but for its serial number, and the NS records are the same. */
@@ -144,7 +145,7 @@ public final class ZoneContents {
         private final long serial;
         private final StartOfAuthority authority;
         private final List<String> nameServers;
-        private final Map<String, List<RecordSet>> names;
+        private PMap<String, List<RecordSet>> names;
         private final @Nullable Object madeFrom;
         private final Set<String> touched = new TreeSet<>();
         private final List<String> mistakes = new ArrayList<>();
@@ -155,7 +156,7 @@ public final class ZoneContents {
                 long serial,
                 StartOfAuthority authority,
                 List<String> nameServers,
-                Map<String, List<RecordSet>> names,
+                PMap<String, List<RecordSet>> names,
                 @Nullable Object madeFrom) {
             this.origin = origin;
             this.serial = serial;
@@ -182,7 +183,7 @@ public final class ZoneContents {
             int before = mistakes.size();
             check(key, sets);
             if (mistakes.size() == before) {
-                names.put(key, List.copyOf(sets));
+                names = names.plus(key, List.copyOf(sets));
                 touched.add(key);
             }
             return this;
@@ -196,7 +197,7 @@ public final class ZoneContents {
         /** Takes a name out; nothing happens where there is none. */
         public Builder remove(String name) {
             String key = name.toLowerCase(Locale.ROOT);
-            names.remove(key);
+            names = names.minus(key);
             touched.add(key);
             return this;
         }

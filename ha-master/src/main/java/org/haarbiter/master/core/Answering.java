@@ -3,9 +3,13 @@ package org.haarbiter.master.core;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Function;
+import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.PerAgent;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
@@ -13,6 +17,7 @@ import org.haarbiter.words.Answer;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Role;
+import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,16 +39,34 @@ public final class Answering<P> {
     public record Reply<P>(P path, Answer answer) {}
 
     /** A heartbeat that waits for its answer. */
-    private record Awaiting<P>(
-            String group, String member, String agent, long session, long sequence, long arrivedNanos, P path) {
-        /** The key that identifies the agent among the agents of all groups. */
-        String key() {
-            return group + "/" + agent;
+    private record Awaiting<P>(Agent<P> agent, long session, long sequence, long arrivedNanos, P path) {}
+
+    /** One agent's heartbeats and answers. */
+    private static final class Agent<P> {
+        final String group;
+        final String member;
+        final String name;
+
+        @Nullable
+        Awaiting<P> newest;
+
+        /** The newest heartbeat that is to be answered, and that no round has been begun for. */
+        @Nullable
+        Awaiting<P> unanswered;
+
+        /** The last answer of this master, while it leads. */
+        @Nullable
+        Told told;
+
+        Agent(Sighting sighting) {
+            this.group = sighting.group();
+            this.member = sighting.member();
+            this.name = sighting.agentName();
         }
     }
 
-    /** The last answer that an agent got. */
-    private record Told(long session, Goal goal) {
+    /** The last answer that an agent got, with the arrival of the heartbeat that it answered. */
+    private record Told(long session, long arrivedNanos, Goal goal) {
         /** True if the agent would do something else, or look for something else, if it were answered now. */
         boolean differs(Awaiting<?> awaiting, Goal now) {
             return session != awaiting.session()
@@ -85,20 +108,23 @@ public final class Answering<P> {
     private final long switchGapNanos;
     private final long steadyGapNanos;
 
-    /** The newest heartbeat of each agent, by group and agent. */
-    private final TreeMap<String, PerAgent<Awaiting<P>>> newest = new TreeMap<>();
+    /**
+     * How long a replica of a quiet group may go without an answer. It holds no lease, and its goal stays the same. Sending an answer
+     * costs the kernel four times as much as reading a heartbeat. An agent pings after two thirds of a silence at the earliest.
+     */
+    private final long sparedNanos;
 
-    /** Heartbeats that no round has been begun for, by {@link Awaiting#key}. */
-    private final TreeMap<String, Awaiting<P>> unanswered = new TreeMap<>();
+    /** The agents of each group. */
+    private final LinkedHashMap<String, PerAgent<Agent<P>>> agents = new LinkedHashMap<>();
 
-    /** The unanswered heartbeats that {@link #confirm} hasn't looked at yet. */
-    private final TreeMap<String, Awaiting<P>> unseen = new TreeMap<>();
+    /** The agents that have an {@link Agent#unanswered} heartbeat. */
+    private final LinkedHashSet<Agent<P>> unanswered = new LinkedHashSet<>();
+
+    /** Those of them that {@link #confirm} hasn't looked at yet, unless their groups are quiet. */
+    private LinkedHashSet<Agent<P>> unseen = new LinkedHashSet<>();
 
     /** The open proposals by group, in the order in which they were proposed and will be committed. */
     private final TreeMap<String, ArrayDeque<Proposal>> proposals = new TreeMap<>();
-
-    /** The last answer to each agent, by {@link Awaiting#key}. */
-    private final TreeMap<String, Told> told = new TreeMap<>();
 
     /**
      * Heartbeats that a round confirmed while a decision on their group was being committed, by group and agent. An immediate answer
@@ -122,6 +148,7 @@ public final class Answering<P> {
         this.arbiter = arbiter;
         this.switchGapNanos = switchGapNanos;
         this.steadyGapNanos = steadyGapNanos;
+        this.sparedNanos = Limits.nanos(arbiter.limits().silenceMillis()) * 5 / 8;
     }
 
     /**
@@ -135,33 +162,58 @@ public final class Answering<P> {
             // An agent that doesn't reach its server could keep no promise that an answer would ask of it.
             return refusal;
         }
-        Awaiting<P> awaiting = new Awaiting<>(
-                heartbeat.sighting().group(),
-                heartbeat.sighting().member(),
-                heartbeat.sighting().agentName(),
-                heartbeat.session(),
-                heartbeat.sequence(),
-                arrivedNanos,
-                path);
-        String silent = newest.computeIfAbsent(awaiting.group(), g -> new PerAgent<>())
-                .put(awaiting.member(), awaiting.agent(), awaiting);
-        if (silent != null) {
-            String key = awaiting.group() + "/" + silent;
-            told.remove(key);
-            unanswered.remove(key);
-            unseen.remove(key);
+        Sighting sighting = heartbeat.sighting();
+        Agent<P> agent = agents.computeIfAbsent(sighting.group(), g -> new PerAgent<>(this::forget))
+                .heard(sighting.member(), sighting.agentName(), () -> new Agent<>(sighting));
+        Awaiting<P> awaiting = new Awaiting<>(agent, heartbeat.session(), heartbeat.sequence(), arrivedNanos, path);
+        agent.newest = awaiting;
+        if (!arbiter.leading()) {
+            return null;
         }
-        if (arbiter.leading()) {
-            unanswered.put(awaiting.key(), awaiting);
-            unseen.put(awaiting.key(), awaiting);
+        boolean quiet = arbiter.quiet(agent.group, arrivedNanos);
+        if (!quiet) {
+            unseen.add(agent);
+        }
+        if (!quiet || !spared(agent.told, sighting, arrivedNanos)) {
+            await(awaiting);
         }
         return null;
     }
 
+    /** True if the agent has accepted a replica's goal of this leader, and was answered lately. */
+    private boolean spared(@Nullable Told told, Sighting sighting, long arrivedNanos) {
+        return told != null
+                && told.goal().role() == Role.REPLICA
+                && told.goal().term() == sighting.acceptedTerm()
+                && told.goal().epoch() == sighting.acceptedEpoch()
+                && arrivedNanos - told.arrivedNanos() < sparedNanos;
+    }
+
+    private void await(Awaiting<P> awaiting) {
+        awaiting.agent().unanswered = awaiting;
+        unanswered.add(awaiting.agent());
+    }
+
+    /** The newest heartbeat of each agent of a group. */
+    private List<Awaiting<P>> newest(String group) {
+        PerAgent<Agent<P>> known = agents.get(group);
+        return known == null ? List.of() : heartbeats(known.values(), agent -> agent.newest);
+    }
+
+    private List<Awaiting<P>> heartbeats(Collection<Agent<P>> of, Function<Agent<P>, @Nullable Awaiting<P>> which) {
+        List<Awaiting<P>> heartbeats = new ArrayList<>(of.size());
+        for (Agent<P> agent : of) {
+            Awaiting<P> awaiting = which.apply(agent);
+            if (awaiting != null) {
+                heartbeats.add(awaiting);
+            }
+        }
+        return heartbeats;
+    }
+
     /** An entry about this group, or about the fleet where empty, is proposed right after this call. */
     public Proposal proposed(String group) {
-        PerAgent<Awaiting<P>> agents = newest.get(group);
-        Proposal proposal = new Proposal(group, agents == null ? List.of() : agents.values());
+        Proposal proposal = new Proposal(group, newest(group));
         proposals.computeIfAbsent(group, g -> new ArrayDeque<>()).add(proposal);
         return proposal;
     }
@@ -205,10 +257,12 @@ public final class Answering<P> {
      * @return the round that begins right after this call, and must be passed to {@link #ended}; null if no round is to begin
      */
     public @Nullable Round confirm(long nowNanos) {
-        for (Awaiting<P> awaiting : unseen.values()) {
-            urgent |= hasNews(awaiting);
+        if (!unseen.isEmpty()) {
+            for (Awaiting<P> awaiting : heartbeats(unseen, agent -> agent.newest)) {
+                urgent = urgent || hasNews(awaiting);
+            }
+            unseen = new LinkedHashSet<>();
         }
-        unseen.clear();
         if (underWay != null
                 || unanswered.isEmpty()
                 || !arbiter.leading()
@@ -217,7 +271,7 @@ public final class Answering<P> {
         }
         urgent = false;
         begunNanos = nowNanos;
-        underWay = new Round(arbiter.term(), unanswered.values());
+        underWay = new Round(arbiter.term(), heartbeats(unanswered, agent -> agent.unanswered));
         unanswered.clear();
         return underWay;
     }
@@ -227,12 +281,12 @@ public final class Answering<P> {
      * since the commit answers too. Each round that is spared leaves processor time for opening the group again.
      */
     private boolean hasNews(Awaiting<P> awaiting) {
-        Group known = arbiter.state().group(awaiting.group());
-        if (arbiter.deciding(awaiting.group()) || (known != null && known.phase() instanceof Phase.Steady)) {
+        Group known = arbiter.state().group(awaiting.agent().group);
+        if (arbiter.deciding(awaiting.agent().group) || (known != null && known.phase() instanceof Phase.Steady)) {
             return false;
         }
-        Told before = told.get(awaiting.key());
-        Goal now = arbiter.goal(awaiting.group(), awaiting.member());
+        Told before = awaiting.agent().told;
+        Goal now = arbiter.goal(awaiting.agent().group, awaiting.agent().member);
         return now != null && (before == null || before.differs(awaiting, now));
     }
 
@@ -249,10 +303,10 @@ public final class Answering<P> {
             return;
         }
         for (Awaiting<P> awaiting : round.before) {
-            if (arbiter.deciding(awaiting.group())) {
+            if (arbiter.deciding(awaiting.agent().group)) {
                 confirmed
-                        .computeIfAbsent(awaiting.group(), g -> new TreeMap<>())
-                        .put(awaiting.agent(), awaiting);
+                        .computeIfAbsent(awaiting.agent().group, g -> new TreeMap<>())
+                        .put(awaiting.agent().name, awaiting);
             } else {
                 answer(awaiting);
             }
@@ -260,23 +314,29 @@ public final class Answering<P> {
     }
 
     private void answerConfirmed(String group) {
-        TreeMap<String, Awaiting<P>> agents = confirmed.remove(group);
-        if (agents != null) {
-            agents.values().forEach(this::answer);
+        TreeMap<String, Awaiting<P>> waiting = confirmed.remove(group);
+        if (waiting != null) {
+            waiting.values().forEach(this::answer);
         }
     }
 
     private void answer(Awaiting<P> awaiting) {
-        Goal goal = arbiter.goal(awaiting.group(), awaiting.member());
+        Agent<P> agent = awaiting.agent();
+        Told last = agent.told;
+        Goal goal = last != null && arbiter.quietSince(agent.group, last.arrivedNanos())
+                ? arbiter.goalAgain(agent.group, agent.member, last.goal())
+                : arbiter.goal(agent.group, agent.member);
         if (goal == null) {
             return;
         }
         if (goal.role() == Role.PRIMARY) {
-            arbiter.granted(awaiting.group(), awaiting.member(), goal, awaiting.arrivedNanos());
+            arbiter.granted(awaiting.agent().group, awaiting.agent().member, goal, awaiting.arrivedNanos());
         }
-        told.put(awaiting.key(), new Told(awaiting.session(), goal));
+        awaiting.agent().told = new Told(awaiting.session(), awaiting.arrivedNanos(), goal);
         // A commit may have answered it before its turn came.
-        unanswered.remove(awaiting.key(), awaiting);
+        if (Objects.equals(awaiting, awaiting.agent().unanswered)) {
+            unanswered.remove(awaiting.agent());
+        }
         answers.add(new Reply<>(awaiting.path(), new Answer(awaiting.session(), awaiting.sequence(), goal)));
     }
 
@@ -294,14 +354,19 @@ public final class Answering<P> {
     public void leaderStarted(long term, long nowNanos) {
         forget();
         arbiter.leaderStarted(term, nowNanos);
-        newest.values().forEach(agents -> agents.values().forEach(a -> unanswered.put(a.key(), a)));
+        agents.keySet().forEach(group -> newest(group).forEach(this::await));
     }
 
     /** This master leads no more. */
     public void leaderStopped() {
         arbiter.leaderStopped();
         forget();
-        told.clear();
+        agents.values().forEach(ofGroup -> ofGroup.values().forEach(agent -> agent.told = null));
+    }
+
+    private void forget(Agent<P> agent) {
+        unanswered.remove(agent);
+        unseen.remove(agent);
     }
 
     private void forget() {

@@ -2,12 +2,10 @@ package org.haarbiter.master.core;
 
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.acts.Commands;
 import org.haarbiter.master.core.acts.Plan;
@@ -19,7 +17,6 @@ import org.haarbiter.master.core.hearing.Moves;
 import org.haarbiter.master.core.hearing.Turns;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Explanation;
-import org.haarbiter.master.core.rules.Goals;
 import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.Verdict;
@@ -29,7 +26,6 @@ import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Serving;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Switches;
@@ -45,27 +41,23 @@ import org.jspecify.annotations.Nullable;
  * comes in as monotonic nanoseconds of this master.
  */
 public final class Arbiter {
-    /** Reports about members that the log doesn't name are forgotten once their agents have been silent for this long. */
-    private static final long GONE_NANOS = Limits.nanos(600_000);
-
     private final Limits limits;
-    private final TreeMap<String, GroupMemory> memories = new TreeMap<>();
+    private final Memories memories;
     private final Listening listening;
     private final FleetWatch fleet;
     private final Turns turns;
-    private final GroupFaults faults = new GroupFaults(memories);
+    private final GroupFaults faults;
     private ClusterState state = ClusterState.empty();
+    private long servingNanos = Long.MIN_VALUE;
 
     /** Creates an arbiter that knows nothing yet. */
     public Arbiter(Limits limits, Masters masters, long nowNanos) {
         this.limits = limits;
+        this.memories = new Memories(limits);
+        this.faults = new GroupFaults(memories);
         this.listening = new Listening(limits, masters, memories, nowNanos);
         this.fleet = new FleetWatch(limits, masters);
         this.turns = new Turns(limits);
-    }
-
-    private GroupMemory memory(String group) {
-        return memories.computeIfAbsent(group, name -> new GroupMemory(limits));
     }
 
     // The log, and who leads.
@@ -89,13 +81,13 @@ public final class Arbiter {
     public void leaderStarted(long newTerm, long nowNanos) {
         listening.leaderStarted(newTerm, nowNanos);
         fleet.leaderStarted();
-        memories.forEach((name, memory) -> {
+        for (GroupMemory memory : memories.all()) {
             if (memory.pending() != null) {
                 // It led before, and never heard what became of that.
-                proposalEnded(name);
+                proposalEnded(memory.name());
             }
             memory.leaderStarted();
-        });
+        }
     }
 
     /** Tells the arbiter that this master no longer leads. */
@@ -114,14 +106,20 @@ public final class Arbiter {
         ClusterState before = state;
         state = newState;
         listening.applied(newState);
-        for (String name : before.groups().keySet()) {
-            if (newState.group(name) == null) {
-                memories.remove(name);
-                turns.ended(name);
+        if (newState.groups().size() < before.groups().size()
+                || !newState.formerGroups().equals(before.formerGroups())) {
+            for (String name : before.groups().keySet()) {
+                if (newState.group(name) == null) {
+                    memories.remove(name);
+                    turns.ended(name);
+                }
             }
         }
+        if (newState.ordersDifferFrom(before)) {
+            memories.all().forEach(memory -> memory.attention().news());
+        }
         for (Group group : newState.changedSince(before)) {
-            if (memory(group.name()).applied(before.group(group.name()), group, nowNanos)) {
+            if (memories.of(group.name()).applied(group, nowNanos)) {
                 phaseChanged(group, nowNanos);
             }
         }
@@ -146,11 +144,11 @@ public final class Arbiter {
      */
     public @Nullable String heard(Heartbeat heartbeat, long arrivedNanos) {
         Sighting sighting = heartbeat.sighting();
-        GroupMemory memory = memory(sighting.group());
-        Group group = state.group(sighting.group());
+        GroupMemory memory = memories.of(sighting.group());
+        Group group = memory.group();
         // Its positions could be compared with nobody's. Before the adoption that is told there.
         return group == null || group.positionKind() == sighting.positionKind()
-                ? memory.heard(heartbeat, group, arrivedNanos, listening.sinceNanos())
+                ? memory.heard(heartbeat, arrivedNanos, listening.sinceNanos())
                 : "member " + sighting.member() + " of group " + group.name() + " is of engine " + sighting.engine()
                         + ", and the group of " + group.engine()
                         + " (correct 'group' or 'engine' in its agent's settings)";
@@ -165,7 +163,7 @@ public final class Arbiter {
      */
     public void namesServed(String group, long epoch, SortedSet<String> gone, long nowNanos) {
         if (!fleet.namesServed(state, group, epoch, gone)) {
-            memory(group).namesServed(epoch, gone, nowNanos);
+            memories.of(group).namesServed(epoch, gone, nowNanos);
         }
     }
 
@@ -208,20 +206,18 @@ public final class Arbiter {
 
     // Decisions.
 
-    /** Judges every group. The returned entries are to be proposed in {@link #term}. Empty while this master doesn't lead. */
+    /** Judges every group that doesn't rest. The returned entries are to be proposed in {@link #term}. Empty while this master doesn't lead. */
     public List<Entry> decide(long nowNanos, long wallMillis) {
         listening.noticeOwnPause(nowNanos);
-        long silenceNanos = Limits.nanos(limits.silenceMillis());
-        memories.values().forEach(memory -> memory.forgetSpeechless(nowNanos - 2 * silenceNanos));
-        forgetGone(nowNanos);
+        memories.forgetGone(listening.sinceNanos(), nowNanos);
         List<Entry> entries = new ArrayList<>();
         if (!leading()) {
             return entries;
         }
         listening.listen(nowNanos);
         turns.askAll();
-        for (String group : byPriority()) {
-            Entry entry = decideOn(group, nowNanos, wallMillis);
+        for (GroupMemory memory : memories.awake(state, nowNanos)) {
+            Entry entry = decideOn(memory, nowNanos, wallMillis);
             if (entry != null) {
                 entries.add(entry);
             }
@@ -230,44 +226,29 @@ public final class Arbiter {
         return entries;
     }
 
-    /**
-     * Forgets silent groups that were never adopted. They would otherwise be listed until this master ends, though nobody runs them any
-     * more.
-     */
-    private void forgetGone(long nowNanos) {
-        if (nowNanos - listening.sinceNanos() >= GONE_NANOS) {
-            memories.entrySet()
-                    .removeIf(each -> state.group(each.getKey()) == null
-                            && each.getValue().goneSince(nowNanos - GONE_NANOS));
-        }
-    }
-
-    private List<String> byPriority() {
-        List<String> names = new ArrayList<>(groups());
-        names.sort(Comparator.comparing(name -> {
-            Group group = state.group(name);
-            return group == null ? Policy.USUAL_PRIORITY : group.policy().priority();
-        }));
-        return names;
-    }
-
     /** Looks at one group; null where there is nothing to do, or this master doesn't lead. */
     public @Nullable Entry decide(String group, long nowNanos, long wallMillis) {
         listening.noticeOwnPause(nowNanos);
-        listening.listenFor(state.group(group), nowNanos);
-        return decideOn(group, nowNanos, wallMillis);
+        // No name is that of an entry for all groups, or for none: a memory kept for it would be shown as a group.
+        GroupMemory memory = group.isEmpty() ? null : memories.of(group);
+        if (memory == null || memory.attention().rests(nowNanos)) {
+            return null;
+        }
+        listening.listenFor(memory.group(), nowNanos);
+        return decideOn(memory, nowNanos, wallMillis);
     }
 
-    private @Nullable Entry decideOn(String name, long nowNanos, long wallMillis) {
-        if (name.isEmpty()) {
-            return null; // of an entry for all groups, or for none: a memory kept for it would be shown as a group
-        }
-        GroupMemory memory = memory(name);
+    private @Nullable Entry decideOn(GroupMemory memory, long nowNanos, long wallMillis) {
+        String name = memory.name();
         memory.due(Long.MAX_VALUE);
         if (!leading() || memory.pending() != null) {
             return null;
         }
-        Verdict verdict = faults.alone(name, () -> Rule.decide(view(name, turns.inOrder(), nowNanos, wallMillis)));
+        Verdict verdict = faults.alone(name, () -> {
+            View view = view(name, turns.inOrder(), nowNanos, wallMillis);
+            memory.attention().judged(view);
+            return Rule.decide(view);
+        });
         if (verdict instanceof Verdict.Hold hold) {
             memory.due(hold.untilNanos());
             if (hold.forTurn()) {
@@ -292,7 +273,7 @@ public final class Arbiter {
             if (group != null && !started.planned()) {
                 turns.began(group, nowNanos);
             }
-            memory.noticed(started.trigger(), group, listening.sinceNanos(), nowNanos);
+            memory.noticed(started.trigger(), listening.sinceNanos(), nowNanos);
         }
         return entry;
     }
@@ -312,19 +293,22 @@ public final class Arbiter {
         }
     }
 
-    /** Decides for all groups which members clients may be sent to; null if nothing changes, or this master doesn't lead. */
+    /** Decides for the groups that don't rest which members clients may be sent to; null if nothing changes, or this master doesn't lead. */
     public @Nullable Entry serving(long nowNanos, long wallMillis) {
         if (!leading() || fleet.servingPending()) {
             return null;
         }
         TreeMap<String, Serving> changes = new TreeMap<>();
-        for (Group group : state.groups().values()) {
-            String name = group.name();
-            Serving found = faults.alone(name, () -> memory(name).serving(view(name, nowNanos, wallMillis)));
-            if (found != null && !found.equals(group.names().serving())) {
+        for (GroupMemory memory : memories.stirredSince(servingNanos)) {
+            Group group = memory.group();
+            String name = memory.name();
+            Serving found =
+                    group == null ? null : faults.alone(name, () -> memory.serving(view(name, nowNanos, wallMillis)));
+            if (group != null && found != null && !found.equals(group.names().serving())) {
                 changes.put(group.name(), found);
             }
         }
+        servingNanos = nowNanos + 1;
         return fleet.serving(changes, wallMillis);
     }
 
@@ -369,7 +353,7 @@ public final class Arbiter {
         }
         Outcome outcome = judge(command, nowNanos, wallMillis);
         if (outcome.entry() != null && !command.group().isEmpty()) {
-            taken(memory(command.group()), outcome.entry(), nowNanos);
+            taken(memories.of(command.group()), outcome.entry(), nowNanos);
         }
         return outcome;
     }
@@ -410,22 +394,33 @@ public final class Arbiter {
 
     /** Every group that the log names or an agent has reported. */
     public SortedSet<String> groups() {
-        TreeSet<String> names = new TreeSet<>(state.groups().keySet());
-        names.addAll(state.expected().keySet());
-        memories.forEach((name, memory) -> {
-            if (memory.spokenOf()) {
-                names.add(name);
-            }
-        });
-        return Collections.unmodifiableSortedSet(names);
+        return memories.names(state);
+    }
+
+    /** The groups that may have changed since this time. All others have rested. */
+    public List<String> stirredSince(long nanos) {
+        return memories.stirredSince(nanos).stream().map(GroupMemory::name).toList();
+    }
+
+    /** True if the group has had no news for a while; see {@link Attention#quiet}. */
+    boolean quiet(String group, long nowNanos) {
+        GroupMemory memory = memories.get(group);
+        return memory != null && memory.attention().quiet(nowNanos);
+    }
+
+    /** True if the group has had no news since before the given time; see {@link Attention#quietSince}. */
+    boolean quietSince(String group, long nanos) {
+        GroupMemory memory = memories.get(group);
+        return memory != null && memory.attention().quietSince(nanos);
+    }
+
+    Limits limits() {
+        return limits;
     }
 
     /** True if the group is among {@link #groups}, which takes longer. */
     public boolean knows(String group) {
-        GroupMemory memory = memories.get(group);
-        return state.group(group) != null
-                || state.expectedGroup(group) != null
-                || (memory != null && memory.spokenOf());
+        return memories.knows(state, group);
     }
 
     /** The latest report of each member of a group. */
@@ -445,21 +440,19 @@ public final class Arbiter {
     /** The whole goal of a member; null if nothing was heard of the member, or its goal can't be determined yet. */
     public @Nullable Goal goal(String group, String member) {
         GroupMemory memory = memories.get(group);
-        Heard heard = memory == null ? null : memory.heardOf(member);
-        if (memory == null || heard == null) {
-            return null;
-        }
-        if (memory.takesOff(member)) {
-            // It may have come back meanwhile: it must not follow, and acknowledge, while it is being taken off.
-            return null;
-        }
-        return faults.alone(
-                group, () -> Goals.of(state.group(group), heard, memory.heard(), memory.history(), term(), limits));
+        return memory == null ? null : faults.alone(group, () -> memory.goal(member, term()));
+    }
+
+    /** As {@link #goal}, for a member whose group has been quiet since the member got its last goal. */
+    @Nullable
+    Goal goalAgain(String group, String member, Goal last) {
+        Goal again = memories.of(group).goalAgain(last);
+        return again == null ? goal(group, member) : again;
     }
 
     /** An answer with a lease went out to a heartbeat that had arrived at this time. */
     public void granted(String group, String member, Goal goal, long arrivedNanos) {
-        memory(group).granted(member, goal, state.group(group), arrivedNanos);
+        memories.of(group).granted(member, goal, arrivedNanos);
     }
 
     /** Everything a rule may look at, as if it were the group's turn. */
@@ -469,8 +462,8 @@ public final class Arbiter {
 
     private View view(String name, boolean inOrder, long nowNanos, long wallMillis) {
         GroupMemory memory = memories.get(name);
-        GroupMemory known = memory == null ? new GroupMemory(limits) : memory;
-        Group group = state.group(name);
+        GroupMemory known = memory == null ? new GroupMemory(name, limits) : memory;
+        Group group = known.group();
         return new View(
                 name,
                 group,
@@ -489,7 +482,7 @@ public final class Arbiter {
                         group == null ? null : turns.notYet(group, nowNanos)),
                 known.heard(),
                 known.said(nowNanos),
-                known.remembered(group, nowNanos),
+                known.remembered(nowNanos),
                 listening.leadership(),
                 limits,
                 nowNanos,

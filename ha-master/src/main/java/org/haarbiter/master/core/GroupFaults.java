@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps a fault in the rules for one group from stopping the decisions on all others. Confined to the arbiter's thread. */
 final class GroupFaults {
-    private final SortedMap<String, GroupMemory> memories;
+    private final Memories memories;
     private final TreeMap<String, RuntimeException> faults = new TreeMap<>();
 
-    GroupFaults(SortedMap<String, GroupMemory> memories) {
+    GroupFaults(Memories memories) {
         this.memories = memories;
     }
 

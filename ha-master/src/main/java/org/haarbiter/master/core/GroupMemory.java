@@ -15,6 +15,7 @@ import org.haarbiter.master.core.hearing.Said;
 import org.haarbiter.master.core.hearing.Speechless;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.hearing.Voices;
+import org.haarbiter.master.core.rules.Goals;
 import org.haarbiter.master.core.rules.WhoIsWell;
 import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
@@ -33,7 +34,14 @@ import org.jspecify.annotations.Nullable;
  * thread.
  */
 final class GroupMemory {
+    private final String name;
+    private final Limits limits;
     private final long silenceNanos;
+
+    /** A commit that has waited this long is news: a rule acts on it at twice this time. */
+    private final long longWaitMillis;
+
+    private final Attention attention;
     private final Voices voices = new Voices();
     private final Speechless speechless = new Speechless();
     private final TreeMap<String, Heard> heard = new TreeMap<>();
@@ -48,6 +56,9 @@ final class GroupMemory {
     private final PositionHistory history = new PositionHistory();
     private final SwitchTimes times = new SwitchTimes();
     private final Returns returns = new Returns();
+
+    /** The group as the log has it; null while it isn't adopted. */
+    private @Nullable Group adopted;
 
     /** The entry that was decided on and is being committed. */
     private @Nullable Entry pending;
@@ -79,8 +90,26 @@ final class GroupMemory {
 
     private long servingReturnedNanos = Long.MIN_VALUE / 2;
 
-    GroupMemory(Limits limits) {
+    GroupMemory(String name, Limits limits) {
+        this.name = name;
+        this.limits = limits;
         this.silenceNanos = Limits.nanos(limits.silenceMillis());
+        this.longWaitMillis = limits.waits().noAcknowledgerMillis() / 2;
+        this.attention = new Attention(name, silenceNanos);
+    }
+
+    String name() {
+        return name;
+    }
+
+    /** The group as the log has it; null while it isn't adopted. */
+    @Nullable
+    Group group() {
+        return adopted;
+    }
+
+    Attention attention() {
+        return attention;
     }
 
     // What agents say.
@@ -88,17 +117,17 @@ final class GroupMemory {
     /**
      * Records a heartbeat.
      *
-     * @param group the group as the log has it; null while it isn't adopted
      * @return the reason why the heartbeat is rejected, as a sentence; null if it is accepted
      */
     @Nullable
-    String heard(Heartbeat heartbeat, @Nullable Group group, long arrivedNanos, long listeningSinceNanos) {
+    String heard(Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
         Sighting sighting = heartbeat.sighting();
         if (voices.old(heartbeat)) {
             return null;
         }
         if (!sighting.reached()) {
             speechless.heard(heartbeat, arrivedNanos);
+            attention.news();
             return null;
         }
         speechless.reached(heartbeat);
@@ -116,7 +145,10 @@ final class GroupMemory {
                     gaps.computeIfAbsent(said.member(), m -> new RecentLongest())
                             .add(arrivedNanos - last.arrivedNanos(), arrivedNanos);
                 }
-                remember(Heard.next(last, said, arrivedNanos, looked), group);
+                remember(Heard.next(last, said, arrivedNanos, looked));
+                if (last == null || !goesOn || isNews(last, said, arrivedNanos)) {
+                    attention.news();
+                }
             }
         } catch (IllegalArgumentException e) {
             return "member " + sighting.member() + " of group " + sighting.group()
@@ -133,7 +165,18 @@ final class GroupMemory {
                         .heard(sighting, arrivedNanos, silenceNanos);
     }
 
-    private void remember(Heard now, @Nullable Group group) {
+    private boolean isNews(Heard last, Sighting said, long arrivedNanos) {
+        return arrivedNanos - last.arrivedNanos() >= silenceNanos
+                || said.waitingMillis() > longWaitMillis
+                // A rule may wait for the position of a member that is cut off.
+                || (!said.receiving()
+                        && !said.writable()
+                        && !said.received().equals(last.sighting().received()))
+                || !said.sameButForFigures(last.sighting());
+    }
+
+    private void remember(Heard now) {
+        Group group = adopted;
         String member = now.sighting().member();
         heard.put(member, now);
         if (group != null && member.equals(group.primary()) && now.sighting().openEpoch() == group.epoch()) {
@@ -144,6 +187,7 @@ final class GroupMemory {
 
     /** Forgets the members' reports, after they made a rule fail. A report counts again only once its member has repeated it. */
     void forgetHeard() {
+        attention.news();
         heard.clear();
         clusters.clear();
         history.clear();
@@ -215,10 +259,12 @@ final class GroupMemory {
     /**
      * Takes the group's new state after the log has advanced.
      *
-     * @param was the group before; null if it wasn't adopted
      * @return whether the group is in another phase, or under another epoch
      */
-    boolean applied(@Nullable Group was, Group group, long nowNanos) {
+    boolean applied(Group group, long nowNanos) {
+        Group was = adopted;
+        adopted = group;
+        attention.news();
         if (was != null) {
             compared(was, group, nowNanos);
         }
@@ -275,6 +321,7 @@ final class GroupMemory {
 
     /** This master leads from here on, and doesn't know what an earlier leader did meanwhile. */
     void leaderStarted() {
+        attention.news();
         granted.clear();
         fewerAskedNanos = Long.MIN_VALUE;
         times.forget();
@@ -282,7 +329,8 @@ final class GroupMemory {
     }
 
     /** An answer with a lease went out to a heartbeat that had arrived at this time. */
-    void granted(String member, Goal goal, @Nullable Group group, long arrivedNanos) {
+    void granted(String member, Goal goal, long arrivedNanos) {
+        Group group = adopted;
         granted.merge(member, arrivedNanos, Math::max);
         if (group != null && goal.acknowledgers() < group.acknowledgersWanted()) {
             fewerAskedNanos = Math.max(fewerAskedNanos, arrivedNanos);
@@ -295,7 +343,7 @@ final class GroupMemory {
     }
 
     /** True if the entry that is being committed removes the member from the group, or leaves it behind. */
-    boolean takesOff(String member) {
+    private boolean takesOff(String member) {
         return (pending instanceof MemberEntries.MemberAway away
                         && away.member().equals(member))
                 || (pending instanceof MemberEntries.MemberRemoved removed
@@ -304,11 +352,13 @@ final class GroupMemory {
 
     void proposed(Entry entry, long nowNanos) {
         pending = entry;
+        attention.news();
         times.decided(nowNanos);
     }
 
     /** A switch was decided on. */
-    void noticed(Trigger trigger, @Nullable Group group, long listeningSinceNanos, long nowNanos) {
+    void noticed(Trigger trigger, long listeningSinceNanos, long nowNanos) {
+        Group group = adopted;
         Heard primary = group == null ? null : heard.get(group.primary());
         times.noticed(
                 primary == null
@@ -337,6 +387,9 @@ final class GroupMemory {
 
     /** Records that every DNS server was read back with the names of this epoch, and without the removed names. */
     void namesServed(long ofEpoch, SortedSet<String> gone, long nowNanos) {
+        if (namesEpoch < ofEpoch || !namesGone.equals(gone)) {
+            attention.news();
+        }
         namesGone = Collections.unmodifiableSortedSet(new TreeSet<>(gone));
         if (namesEpoch < ofEpoch) {
             namesEpoch = ofEpoch;
@@ -360,7 +413,8 @@ final class GroupMemory {
     }
 
     /** The part of this memory that rules may look at. */
-    Remembered remembered(@Nullable Group group, long nowNanos) {
+    Remembered remembered(long nowNanos) {
+        Group group = adopted;
         Heard candidate = group != null && phase instanceof Phase.Promoting ? heard.get(group.primary()) : null;
         long openNanos = group == null || candidate == null
                 ? nowNanos
@@ -377,5 +431,21 @@ final class GroupMemory {
                 hookVeto,
                 returns.againNanos(),
                 group != null && phase instanceof Phase.Promoting ? times.until(openNanos) : times.soFar());
+    }
+
+    /** See {@link Arbiter#goal}. */
+    @Nullable
+    Goal goal(String member, long term) {
+        Heard last = heardOf(member);
+        // One that is being taken off may have come back meanwhile: it must not follow, and acknowledge.
+        return last == null || takesOff(member) ? null : Goals.of(group(), last, heard(), history(), term, limits);
+    }
+
+    /** See {@link Goals#again}. */
+    @Nullable
+    Goal goalAgain(Goal last) {
+        Group adopted = group();
+        Heard primary = adopted == null ? null : heardOf(adopted.primary());
+        return adopted == null || primary == null ? null : Goals.again(last, adopted, primary);
     }
 }

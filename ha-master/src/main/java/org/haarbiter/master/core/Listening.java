@@ -1,7 +1,6 @@
 package org.haarbiter.master.core;
 
 import java.util.Collections;
-import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.haarbiter.master.core.hearing.Doubt;
@@ -31,7 +30,7 @@ public final class Listening {
 
     private final long silenceNanos;
     private final Doubt doubt;
-    private final SortedMap<String, GroupMemory> memories;
+    private final Memories memories;
     private ClusterState state = ClusterState.empty();
     private Leadership leadership;
     private boolean leading;
@@ -42,9 +41,9 @@ public final class Listening {
     /**
      * Starts listening at the given time.
      *
-     * @param memories the memories of all groups, by name; the arbiter changes them
+     * @param memories the memories of all groups; the arbiter changes them
      */
-    Listening(Limits limits, Masters masters, SortedMap<String, GroupMemory> memories, long nowNanos) {
+    Listening(Limits limits, Masters masters, Memories memories, long nowNanos) {
         this.silenceNanos = Limits.nanos(limits.silenceMillis());
         this.doubt = new Doubt(limits, masters);
         this.memories = memories;
@@ -105,7 +104,15 @@ public final class Listening {
         TreeSet<MemberName> unheard = new TreeSet<>();
         int hearing = 0;
         int primaries = 0;
-        for (Group group : state.groups().values()) {
+        for (GroupMemory memory : memories.all()) {
+            Group group = memory.group();
+            if (group == null) {
+                continue;
+            }
+            if (memory.attention().hearsAll(nowNanos)) {
+                hearing += group.members().size();
+                continue;
+            }
             for (String member : group.members().keySet()) {
                 if (!silent(group.name(), member, nowNanos)) {
                     hearing++;

@@ -4,6 +4,7 @@ import io.prometheus.client.CollectorRegistry;
 import io.prometheus.client.Counter;
 import io.prometheus.client.Gauge;
 import io.prometheus.client.Histogram;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -18,6 +19,7 @@ import org.haarbiter.master.core.state.EndpointShares;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 
@@ -37,6 +39,8 @@ final class MasterMetrics {
     private final Gauge endpointHealthy;
     private final Gauge endpointShareLimited;
     private final Counter dropped;
+    private final Counter heartbeats;
+    private final Counter logBytes;
     private final Gauge memberDowntime;
     private final Gauge writable;
     private final Gauge candidates;
@@ -51,7 +55,9 @@ final class MasterMetrics {
      */
     private static final long JUDGE_NANOS = 1_000_000_000;
 
-    private long judgedNanos = Long.MIN_VALUE / 2;
+    private long countedNanos = Long.MIN_VALUE / 2;
+    private long lookedNanos = Long.MIN_VALUE;
+    private final Map<String, Long> readinessNanos = new HashMap<>();
 
     MasterMetrics(CollectorRegistry registry) {
         leader = Gauge.build("ha_master_leader", "1 where this master leads, otherwise 0")
@@ -116,6 +122,12 @@ final class MasterMetrics {
                 .register(registry);
         dropped = Counter.build("ha_heartbeats_dropped_total", "heartbeats dropped because the loop couldn't keep up")
                 .register(registry);
+        heartbeats = Counter.build("ha_heartbeats_total", "heartbeats that this master has read")
+                .register(registry);
+        logBytes = Counter.build(
+                        "ha_log_bytes_total",
+                        "bytes of the Raft log's entries that this master has applied since its start")
+                .register(registry);
         unheard = Gauge.build(
                         "ha_members_unheard", "members of adopted groups that the leader doesn't hear; 0 on others")
                 .register(registry);
@@ -151,7 +163,10 @@ final class MasterMetrics {
     void applied(ClusterState before, ClusterState after, Iterable<AuditEvent> events, boolean leads) {
         after.changedSince(before)
                 .forEach(group -> groupEpoch.labels(group.name()).set((double) group.epoch()));
-        after.formerGroups().keySet().forEach(groupEpoch::remove);
+        if (!after.formerGroups().equals(before.formerGroups())) {
+            after.formerGroups().keySet().forEach(groupEpoch::remove);
+            readinessNanos.keySet().removeAll(after.formerGroups().keySet());
+        }
         if (!leads) {
             return;
         }
@@ -191,37 +206,20 @@ final class MasterMetrics {
      */
     void looked(
             Arbiter arbiter,
-            long droppedHeartbeats,
+            MasterLoop.Counts counts,
             boolean auditFails,
             long silenceNanos,
             long nowNanos,
             long wallMillis) {
-        dropped.inc(droppedHeartbeats - dropped.get());
+        dropped.inc(counts.droppedHeartbeats() - dropped.get());
+        heartbeats.inc(counts.heartbeats() - heartbeats.get());
+        logBytes.inc(counts.logBytes() - logBytes.get());
         auditFailing.set(auditFails ? 1 : 0);
         if (!arbiter.leading()) {
             return;
         }
-        boolean judges = nowNanos - judgedNanos >= JUDGE_NANOS;
-        judgedNanos = judges ? nowNanos : judgedNanos;
-        int steady = 0;
-        int switching = 0;
-        int unadopted = 0;
-        memberDowntime.clear();
-        for (String name : arbiter.groups()) {
+        for (String name : arbiter.stirredSince(lookedNanos)) {
             Group group = arbiter.state().group(name);
-            if (group != null) {
-                group.maintenance()
-                        .downtimes()
-                        .keySet()
-                        .forEach(member -> memberDowntime.labels(name, member).set(1));
-            }
-            if (group == null) {
-                unadopted++;
-            } else if (group.phase() instanceof Phase.Steady) {
-                steady++;
-            } else {
-                switching++;
-            }
             boolean open = false;
             for (Heard heard : arbiter.heardOf(name).values()) {
                 boolean up = nowNanos - heard.arrivedNanos() < silenceNanos
@@ -238,7 +236,7 @@ final class MasterMetrics {
             if (group != null) {
                 writable.labels(name).set(open ? 1 : 0);
             }
-            if (group != null && judges) {
+            if (group != null && readinessDue(name, nowNanos)) {
                 Readiness readiness = Readiness.of(arbiter.view(name, nowNanos, wallMillis));
                 candidates
                         .labels(name)
@@ -251,9 +249,35 @@ final class MasterMetrics {
         unheard.set(arbiter.listening().unheard());
         doubting.set((arbiter.listening().sentence() != null) ? 1 : 0);
         waiting.set(arbiter.waitingForATurn());
+        lookedNanos = nowNanos + 1;
+        if (nowNanos - countedNanos >= JUDGE_NANOS) {
+            countedNanos = nowNanos;
+            count(arbiter);
+        }
+    }
+
+    private boolean readinessDue(String group, long nowNanos) {
+        Long last = readinessNanos.get(group);
+        boolean due = last == null || nowNanos - last >= JUDGE_NANOS / 2;
+        if (due) {
+            readinessNanos.put(group, nowNanos);
+        }
+        return due;
+    }
+
+    private void count(Arbiter arbiter) {
+        int steady = 0;
+        memberDowntime.clear();
+        for (Group group : arbiter.state().groups().values()) {
+            for (String member : group.maintenance().downtimes().keySet()) {
+                memberDowntime.labels(group.name(), member).set(1);
+            }
+            steady += group.phase() instanceof Phase.Steady ? 1 : 0;
+        }
+        int adopted = arbiter.state().groups().size();
         groups.labels("steady").set(steady);
-        groups.labels("switching").set(switching);
-        groups.labels("not-adopted").set(unadopted);
+        groups.labels("switching").set(adopted - steady);
+        groups.labels("not-adopted").set(arbiter.groups().size() - adopted);
     }
 
     private static boolean isOpen(Group group, Sighting sighting) {

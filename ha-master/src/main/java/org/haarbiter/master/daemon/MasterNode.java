@@ -663,6 +663,11 @@ public final class MasterNode implements AutoCloseable {
         }
 
         @Override
+        public void roundEnded() {
+            loop.wake();
+        }
+
+        @Override
         public void request(AgentConnection from, PeerRequest request) throws WireException {
             throw new WireException("frame: a request for a permission (must be a heartbeat: this is a master)");
         }
@@ -678,10 +683,12 @@ public final class MasterNode implements AutoCloseable {
      * alone can't change a member's address, nor let a new member join.
      */
     private void mustBeWhereItSays(AgentConnection from, Sighting said) throws WireException {
+        if (from.at(said.address().host())) {
+            return;
+        }
         Group group = loop.state().group(said.group());
         Member known = group == null ? null : group.members().get(said.member());
-        boolean same = known != null && known.address().equals(said.address());
-        if (!same && !from.at(said.address().host())) {
+        if (known == null || !known.address().equals(said.address())) {
             throw new WireException(
                     "member " + said.member() + " of group " + said.group() + " says that its server is at "
                             + said.address() + (known == null ? "" : ", and it was at " + known.address())
@@ -755,7 +762,7 @@ public final class MasterNode implements AutoCloseable {
             }
             metrics.looked(
                     arbiter,
-                    loop.droppedHeartbeats(),
+                    loop.counts(),
                     !audit.problem().isEmpty(),
                     TimeUnit.MILLISECONDS.toNanos(settings.timing().silenceMillis()),
                     nowNanos,

@@ -13,11 +13,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Answering;
 import org.haarbiter.master.core.Arbiter;
@@ -33,6 +35,7 @@ import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.raft.LogListener;
 import org.haarbiter.master.raft.NotLeaderException;
 import org.haarbiter.master.raft.ReplicatedLog;
@@ -54,6 +57,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterLoop.class);
     private static final int HELD_LIMIT = 100;
     private static final int INBOX_LIMIT = 65_536;
+
+    /** While the inbox never runs empty, leases are still renewed after every so many events. */
+    private static final int EVENTS_IN_A_ROW = 2_000;
 
     /** Sends an answer to the agent from which a heartbeat came; must not block. */
     @FunctionalInterface
@@ -137,6 +143,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private volatile ClusterState applied = ClusterState.empty();
     private volatile boolean closed;
     private final LongAdder droppedHeartbeats = new LongAdder();
+    private final LongAdder logBytes = new LongAdder();
+    private long heartbeats;
 
     /** Runs nothing before {@link #start}, and decides nothing before {@link #attach}. */
     public MasterLoop(
@@ -177,7 +185,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Hands a heartbeat to the loop. Any thread. If the loop can't keep up, the heartbeat is dropped and counted: the next heartbeat
+     * Hands a heartbeat to the loop, which takes it at the next {@link #wake} or tick. Any thread. If the loop can't keep up, the heartbeat is dropped and counted: the next heartbeat
      * says it all again.
      */
     public void heard(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
@@ -187,9 +195,29 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
-    /** How many heartbeats were dropped since the start because the loop couldn't keep up. */
-    public long droppedHeartbeats() {
-        return droppedHeartbeats.sum();
+    /** Makes the loop take the heartbeats that wait. Any thread. One call for many heartbeats spares both threads much time. */
+    public void wake() {
+        LockSupport.unpark(thread);
+    }
+
+    private boolean offer(Runnable event) {
+        boolean taken = inbox.offer(event);
+        wake();
+        return taken;
+    }
+
+    /**
+     * What the loop has done since its start.
+     *
+     * @param heartbeats how many it has taken
+     * @param droppedHeartbeats how many were dropped because it couldn't keep up
+     * @param logBytes the length of all entries that were applied
+     */
+    public record Counts(long heartbeats, long droppedHeartbeats, long logBytes) {}
+
+    /** The counts as they are now. On the loop's thread. */
+    public Counts counts() {
+        return new Counts(heartbeats, droppedHeartbeats.sum(), logBytes.sum());
     }
 
     /**
@@ -209,12 +237,12 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * decided.
      */
     public <T> CompletableFuture<T> ask(Function<Arbiter, T> question) {
-        return ask(question, inbox::offer);
+        return ask(question, this::offer);
     }
 
     /** Asks the arbiter a question for a mere observer. Such questions hold back no decision. */
     public <T> CompletableFuture<T> look(Function<Arbiter, T> question) {
-        return ask(question, waiting -> questions.enter(waiting, inbox::offer));
+        return ask(question, waiting -> questions.enter(waiting, this::offer));
     }
 
     private <T> CompletableFuture<T> ask(Function<Arbiter, T> question, Predicate<Runnable> queue) {
@@ -290,7 +318,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     /** Runs the work on the loop's thread. The future fails if this master doesn't lead, or is overloaded. */
     private <T> CompletableFuture<T> whenLeading(BiConsumer<ReplicatedLog, CompletableFuture<T>> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
-        boolean taken = inbox.offer(() -> {
+        boolean taken = offer(() -> {
             ReplicatedLog replicated = log;
             if (!arbiter.leading() || replicated == null) {
                 done.completeExceptionally(new NotLeaderException(
@@ -332,7 +360,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     private void put(Runnable event) {
         try {
-            inbox.put(event);
+            if (!offer(event)) {
+                inbox.put(event);
+                wake();
+            }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -341,13 +372,13 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private void run() {
         while (!closed) {
             try {
-                long wait = due.values().stream()
-                                .reduce(Math.min(nextTickNanos, questions.nextNanos(nextTickNanos)), Math::min)
-                        - ticker.nanos();
-                Runnable event = wait <= 0 ? inbox.poll() : inbox.poll(wait, TimeUnit.NANOSECONDS);
-                while (event != null) {
+                awaitWork();
+                int events = 0;
+                for (Runnable event = inbox.poll(); event != null; event = inbox.poll()) {
                     event.run();
-                    event = inbox.poll();
+                    if (++events % EVENTS_IN_A_ROW == 0) {
+                        confirm();
+                    }
                 }
                 if (turnMayBeFree) {
                     turnMayBeFree = false;
@@ -388,8 +419,22 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
+    private void awaitWork() throws InterruptedException {
+        long next = Math.min(nextTickNanos, questions.nextNanos(nextTickNanos));
+        for (long nanos : due.values()) {
+            next = Math.min(next, nanos);
+        }
+        if (inbox.isEmpty()) {
+            LockSupport.parkNanos(next - ticker.nanos());
+        }
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+    }
+
     private void hear(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
         replyPath.heard();
+        heartbeats++;
         String refusal = answering.heard(heartbeat, arrivedNanos, replyPath);
         if (refusal != null) {
             observer.refused(heartbeat, refusal);
@@ -524,6 +569,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
         applied = after;
         appliedIndex = index;
+        logBytes.add(bytes.length);
         put(() -> entryApplied(entry, before, after));
     }
 
@@ -538,12 +584,14 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         sendAnswers();
         judgeHeld(group);
         decide(group);
-        turnMayBeFree |= arbiter.waitingForATurn() > 0;
+        Group changed = after.group(group);
+        turnMayBeFree |= arbiter.waitingForATurn() > 0 && (changed == null || changed.phase() instanceof Phase.Steady);
     }
 
     @Override
-    public byte[] saveSnapshot() {
-        return codec.state(applied);
+    public Supplier<byte[]> saveSnapshot() {
+        ClusterState state = applied;
+        return () -> codec.state(state);
     }
 
     @Override
@@ -592,7 +640,11 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         long last = before.recent().isEmpty()
                 ? 0
                 : before.recent().get(before.recent().size() - 1).index();
-        return after.recent().stream().filter(event -> event.index() > last).toList();
+        int first = after.recent().size();
+        while (first > 0 && after.recent().get(first - 1).index() > last) {
+            first--;
+        }
+        return after.recent().subList(first, after.recent().size());
     }
 
     /** The group, where this node knows it. Any thread. */

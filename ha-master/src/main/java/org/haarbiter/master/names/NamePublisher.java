@@ -148,6 +148,9 @@ public final class NamePublisher implements AutoCloseable {
     private final EnumMap<Step, Integer> busy = new EnumMap<>(Step.class);
     private int idle = THREADS;
 
+    /** For each server, the number of groups whose names it doesn't show. */
+    private final TreeMap<String, Integer> behind = new TreeMap<>();
+
     /**
      * Publishes nothing yet.
      *
@@ -228,7 +231,7 @@ public final class NamePublisher implements AutoCloseable {
                         NamesStatus status = read(wanted, read.next());
                         synchronized (works) {
                             if (works.get(wanted.group()) == work && work.wanted.equals(wanted)) {
-                                work.status = status;
+                                note(work, status);
                             }
                         }
                     });
@@ -258,6 +261,9 @@ public final class NamePublisher implements AutoCloseable {
     public void forget(String group) {
         synchronized (works) {
             Work work = works.remove(group);
+            if (work != null) {
+                note(work, null);
+            }
             if (work != null && work.place == Place.DUE) {
                 due.values().forEach(line -> line.remove(work));
             }
@@ -268,6 +274,7 @@ public final class NamePublisher implements AutoCloseable {
     public void forgetAll() {
         synchronized (works) {
             works.clear();
+            behind.clear();
             due.values().forEach(ArrayDeque::clear);
         }
     }
@@ -300,13 +307,22 @@ public final class NamePublisher implements AutoCloseable {
 
     /** For each authoritative server, the number of groups whose names it didn't show as wanted when last seen. */
     public SortedMap<String, Integer> behindByServer() {
-        TreeMap<String, Integer> behind = new TreeMap<>();
-        for (NamesStatus status : status().values()) {
-            for (ServerReading reading : status.readings()) {
-                behind.merge(reading.server(), reading.state() == ServerReading.State.MATCHES ? 0 : 1, Integer::sum);
-            }
+        synchronized (works) {
+            return new TreeMap<>(behind);
         }
-        return behind;
+    }
+
+    /** Sets a group's status, and keeps {@link #behind} true. Holds the lock. */
+    private void note(Work work, @Nullable NamesStatus status) {
+        count(work.status, -1);
+        work.status = status;
+        count(status, 1);
+    }
+
+    private void count(@Nullable NamesStatus status, int sign) {
+        for (ServerReading reading : status == null ? List.<ServerReading>of() : status.readings()) {
+            behind.merge(reading.server(), reading.state() == ServerReading.State.MATCHES ? 0 : sign, Integer::sum);
+        }
     }
 
     /** The future obstacles that the newest regular check found, by group. Groups without any are left out. */
@@ -482,7 +498,7 @@ public final class NamePublisher implements AutoCloseable {
                 return;
             }
             tell = !status.equals(work.status);
-            work.status = status;
+            note(work, status);
             work.place = Place.RESTS;
             if (!work.wanted.equals(attempt.wanted())) {
                 put(work, Step.UPDATE);

@@ -101,7 +101,7 @@ public final class ZoneOfState {
     public ZoneContents of(ClusterState state) {
         long serial = state.namesIndex() & ZoneContents.MAX_SERIAL;
         ZoneContents.Builder next = contents.next(serial);
-        for (Group group : state.groups().values()) {
+        for (Group group : state.changedSince(before)) {
             if (!group.equals(before.group(group.name()))) {
                 put(group, next);
             }

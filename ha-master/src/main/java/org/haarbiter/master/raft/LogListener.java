@@ -1,5 +1,7 @@
 package org.haarbiter.master.raft;
 
+import java.util.function.Supplier;
+
 /**
  * The listener through which the log informs its owner. All methods but {@link #fault} are called by one thread, in log order; none
  * may block. State lives in memory: a restart loads the newest snapshot and applies every later entry again. So applying must have
@@ -10,8 +12,11 @@ public interface LogListener {
     /** Applies a committed entry. An exception stops the node: no entry is ever skipped. */
     void apply(long index, long term, byte[] entry);
 
-    /** The state as bytes. */
-    byte[] saveSnapshot();
+    /**
+     * The state after the last entry that was applied. Another thread asks the supplier for its bytes, while further entries are applied:
+     * writing out thousands of groups takes a second.
+     */
+    Supplier<byte[]> saveSnapshot();
 
     /**
      * Replaces the state. An exception stops the node.

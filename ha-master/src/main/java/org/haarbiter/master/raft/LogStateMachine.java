@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -88,16 +89,17 @@ final class LogStateMachine implements StateMachine {
 
     @Override
     public void onSnapshotSave(SnapshotWriter writer, Closure done) {
-        byte[] state;
-        try {
-            state = listener.saveSnapshot();
-        } catch (Throwable e) {
-            done.run(new Status(RaftError.EINVAL, "the state can't be saved: %s", e));
-            events.failed("raft log: the state can't be saved as a snapshot: " + e, e);
-            return;
-        }
+        Supplier<byte[]> taken = listener.saveSnapshot();
         sinceSnapshot = 0;
         files.execute(() -> {
+            byte[] state;
+            try {
+                state = taken.get();
+            } catch (Throwable e) {
+                done.run(new Status(RaftError.EINVAL, "the state can't be saved: %s", e));
+                events.failed("raft log: the state can't be saved as a snapshot: " + e, e);
+                return;
+            }
             Status status = Status.OK();
             try {
                 SnapshotFile.write(Path.of(writer.getPath(), SnapshotFile.NAME), state);

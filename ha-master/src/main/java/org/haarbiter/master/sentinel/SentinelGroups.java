@@ -1,6 +1,7 @@
 package org.haarbiter.master.sentinel;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -53,8 +54,9 @@ public final class SentinelGroups implements Conversation.Groups {
 
     /** Takes the new state, when the log has advanced or a restart reads it again. */
     public void applied(ClusterState after) {
+        List<Group> changed = after.changedSince(state);
         state = after;
-        for (Group group : after.groups().values()) {
+        for (Group group : changed) {
             if (Watched.watches(group)) {
                 tell(group);
             }

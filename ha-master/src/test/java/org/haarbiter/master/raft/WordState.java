@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** A state that is the list of all words ever committed. */
@@ -35,9 +36,10 @@ final class WordState implements LogListener {
     }
 
     @Override
-    public synchronized byte[] saveSnapshot() {
+    public synchronized Supplier<byte[]> saveSnapshot() {
         snapshotsSaved.incrementAndGet();
-        return String.join("\n", words).getBytes(StandardCharsets.UTF_8);
+        String state = String.join("\n", words);
+        return () -> state.getBytes(StandardCharsets.UTF_8);
     }
 
     @Override

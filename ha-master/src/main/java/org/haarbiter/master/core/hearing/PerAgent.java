@@ -1,7 +1,11 @@
 package org.haarbiter.master.core.hearing;
 
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.haarbiter.wire.WireLimits;
 import org.jspecify.annotations.Nullable;
 
@@ -11,45 +15,64 @@ import org.jspecify.annotations.Nullable;
  * thread.
  */
 public final class PerAgent<V> {
-    private record Kept<V>(V value, long number) {}
+    private static final class Kept<V> {
+        final String member;
+        final V value;
+        long number;
+
+        Kept(String member, V value) {
+            this.member = member;
+            this.value = value;
+        }
+    }
 
     private final TreeMap<String, Kept<V>> values = new TreeMap<>();
-
-    /** The agents of each member; the agent that has been silent longest comes first. */
-    private final TreeMap<String, TreeMap<Long, String>> members = new TreeMap<>();
 
     /** The number of reports so far. Each agent is known by the number of its last report. */
     private long words;
 
+    private final Consumer<V> forgotten;
+
+    /** Knows no agent yet. {@code forgotten} gets the value of each agent that makes room for another. */
+    public PerAgent(Consumer<V> forgotten) {
+        this.forgotten = forgotten;
+    }
+
     @Nullable
     V get(String agent) {
         Kept<V> kept = values.get(agent);
-        return kept == null ? null : kept.value();
+        return kept == null ? null : kept.value;
     }
 
     /**
-     * Stores the value for an agent of the member that has just reported.
+     * The value for an agent of the member that has just reported.
      *
-     * @return the agent that is forgotten to make room; null if there is none
+     * @param first makes the value of an agent that is new. The member's agent that has been silent longest may be forgotten for it
      */
-    public @Nullable String put(String member, String agent, V value) {
-        words++;
-        Kept<V> before = values.put(agent, new Kept<>(value, words));
-        TreeMap<Long, String> agents = members.computeIfAbsent(member, m -> new TreeMap<>());
-        if (before != null) {
-            agents.remove(before.number());
+    public V heard(String member, String agent, Supplier<V> first) {
+        Kept<V> kept = values.get(agent);
+        if (kept == null) {
+            makeRoom(member);
+            kept = new Kept<>(member, first.get());
+            values.put(agent, kept);
         }
-        agents.put(words, agent);
-        if (agents.size() <= WireLimits.NODES) {
-            return null;
+        kept.number = ++words;
+        return kept.value;
+    }
+
+    private void makeRoom(String member) {
+        List<Kept<V>> agents = values.values().stream()
+                .filter(kept -> kept.member.equals(member))
+                .toList();
+        if (agents.size() >= WireLimits.NODES) {
+            Kept<V> silent = Collections.min(agents, Comparator.comparingLong(kept -> kept.number));
+            values.values().remove(silent);
+            forgotten.accept(silent.value);
         }
-        String silent = agents.remove(agents.firstKey());
-        values.remove(silent);
-        return silent;
     }
 
     /** The values, in the order of the agents' names. */
     public List<V> values() {
-        return values.values().stream().map(Kept::value).toList();
+        return values.values().stream().map(kept -> kept.value).toList();
     }
 }

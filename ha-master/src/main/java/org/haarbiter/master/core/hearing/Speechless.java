@@ -22,13 +22,18 @@ public final class Speechless {
 
     /** Records that this agent now reports on its server. */
     public void reached(Heartbeat heartbeat) {
+        if (words.isEmpty()) {
+            return;
+        }
         words.computeIfPresent(
                 heartbeat.sighting().member(), (member, word) -> word.session() == heartbeat.session() ? null : word);
     }
 
     /** Forgets the agents that weren't heard since this moment: they have ended, or can't reach this master. */
     public void forgetBefore(long nanos) {
-        words.values().removeIf(word -> word.arrivedNanos() < nanos);
+        if (!words.isEmpty()) {
+            words.values().removeIf(word -> word.arrivedNanos() < nanos);
+        }
     }
 
     public boolean isEmpty() {

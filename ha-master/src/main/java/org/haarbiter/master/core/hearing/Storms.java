@@ -17,6 +17,6 @@ public record Storms(int doubtGroups, int doubtPercent, int doubtMillis, int atO
 
     /** The default limits for this silence. */
     public static Storms usual(int silenceMillis) {
-        return new Storms(3, 10, 10 * silenceMillis, 32, 16);
+        return new Storms(3, 10, 10 * silenceMillis, 128, 64);
     }
 }

@@ -24,9 +24,13 @@ public final class Voices {
 
         /** The arrival times of the agent's latest heartbeats. They show after which moment a probe began. */
         private final ArrayDeque<Arrival> latest = new ArrayDeque<>();
+
+        Voice(long session) {
+            this.session = session;
+        }
     }
 
-    private final PerAgent<Voice> voices = new PerAgent<>();
+    private final PerAgent<Voice> voices = new PerAgent<>(voice -> {});
 
     private @Nullable Voice of(Heartbeat heartbeat) {
         return voices.get(heartbeat.sighting().agentName());
@@ -59,16 +63,15 @@ public final class Voices {
 
     /** Counts a heartbeat, and returns a time after which its probe began; {@link Long#MIN_VALUE} if no such time is known. */
     public long heard(Heartbeat heartbeat, long arrivedNanos) {
-        Voice voice = of(heartbeat);
-        if (voice == null) {
-            voice = new Voice();
-        } else if (voice.session != heartbeat.session()) {
+        Voice voice = voices.heard(
+                heartbeat.sighting().member(), heartbeat.sighting().agentName(), () -> new Voice(heartbeat.session()));
+        if (voice.session != heartbeat.session()) {
             voice.replaced = true;
             voice.replacedSession = voice.session;
             voice.latest.clear();
             voice.lookedNanos = Long.MIN_VALUE;
         }
-        voices.put(heartbeat.sighting().member(), heartbeat.sighting().agentName(), voice);
+
         if (heartbeat.sighting().acceptedTerm() != voice.term) {
             voice.term = heartbeat.sighting().acceptedTerm();
             voice.lookedNanos = Long.MIN_VALUE;

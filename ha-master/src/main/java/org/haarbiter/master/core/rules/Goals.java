@@ -54,6 +54,23 @@ public final class Goals {
         return group == null ? wish : wish.withOthers(toBeTried(group, heard, others, limits));
     }
 
+    /**
+     * The goal of a member whose group is steady and has had no news since the member got its last goal. It equals what {@link #of}
+     * finds, at a fraction of the cost.
+     *
+     * @param primary the latest report of the group's open primary
+     * @return null where the goal depends on figures, and must be found anew
+     */
+    public static @Nullable Goal again(Goal last, Group group, Heard primary) {
+        if (last.role() == Role.REPLICA) {
+            return last.withPrimaryPosition(primary.sighting().received());
+        }
+        // Whether commits may wait for more depends on how close the followers are.
+        boolean settled = primary.sighting().acknowledgersRequired() == group.acknowledgers()
+                && group.acknowledgersWanted() <= group.acknowledgers();
+        return last.role() == Role.PRIMARY && settled ? last : null;
+    }
+
     /** The running servers at which a replica beside this member's agent must be able to log in, should it have to. */
     private static SortedMap<String, Endpoint> toBeTried(
             Group group, Heard heard, Map<String, Heard> others, Limits limits) {

@@ -35,6 +35,29 @@ public final class Relocation {
 
     private Relocation() {}
 
+    /** True if the group is to leave a site or to return to one, whether or not it can now. */
+    public static boolean wanted(View view) {
+        for (Map.Entry<String, Site> each : view.around().sites().entrySet()) {
+            Evacuation evacuation = each.getValue().evacuation();
+            if (evacuation != null
+                    && (leaves(view, each.getKey(), evacuation) || returns(view, each.getKey(), evacuation))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean leaves(View view, String site, Evacuation evacuation) {
+        return evacuation.stage() == Evacuation.Stage.LEAVING
+                && view.adopted().primaryMember().site().equals(site);
+    }
+
+    private static boolean returns(View view, String site, Evacuation evacuation) {
+        return evacuation.stage() == Evacuation.Stage.RETURNING
+                && evacuation.left().containsKey(view.name())
+                && !view.adopted().primaryMember().site().equals(site);
+    }
+
     /** The move that an adopted group would make if the site of its primary were evacuated now. */
     public static Move leaving(View view) {
         Group group = view.adopted();
@@ -73,7 +96,7 @@ public final class Relocation {
         if (evacuation == null || !evacuation.stage().avoids()) {
             return new Pass("its primary isn't in a site that is evacuated");
         }
-        return evacuation.stage() == Evacuation.Stage.LEAVING
+        return leaves(view, site, evacuation)
                 ? start(view, evacuation, leaving(view), "site " + site + " is evacuated", "EVACUATE")
                 : new Pass("the evacuation of " + site + " is stopped");
     }
@@ -83,10 +106,7 @@ public final class Relocation {
             Evacuation evacuation = each.getValue().evacuation();
             String former = evacuation == null ? null : evacuation.left().get(view.name());
             String site = each.getKey();
-            if (evacuation == null
-                    || former == null
-                    || evacuation.stage() != Evacuation.Stage.RETURNING
-                    || view.adopted().primaryMember().site().equals(site)) {
+            if (evacuation == null || former == null || !returns(view, site, evacuation)) {
                 continue;
             }
             return start(

@@ -1,14 +1,15 @@
 package org.haarbiter.master.core.state;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.pcollections.TreePMap;
 
 /**
  * The state that results from the log. Immutable; the same on every master at the same index.
@@ -42,13 +43,13 @@ public record ClusterState(
 
     /** Copies the collections. */
     public ClusterState {
-        groups = Collections.unmodifiableSortedMap(new TreeMap<>(groups));
-        expected = Collections.unmodifiableSortedMap(new TreeMap<>(expected));
-        sites = Collections.unmodifiableSortedMap(new TreeMap<>(sites));
-        records = Collections.unmodifiableSortedMap(new TreeMap<>(records));
-        endpoints = Collections.unmodifiableSortedMap(new TreeMap<>(endpoints));
-        formerEndpoints = Collections.unmodifiableSortedMap(new TreeMap<>(formerEndpoints));
-        formerGroups = Collections.unmodifiableSortedMap(new TreeMap<>(formerGroups));
+        groups = lasting(groups);
+        expected = lasting(expected);
+        sites = lasting(sites);
+        records = lasting(records);
+        endpoints = lasting(endpoints);
+        formerEndpoints = lasting(formerEndpoints);
+        formerGroups = lasting(formerGroups);
         recent = List.copyOf(recent);
     }
 
@@ -91,6 +92,19 @@ public record ClusterState(
      */
     @SuppressWarnings("ReferenceEquality")
     public List<Group> changedSince(ClusterState before) {
+        if (groups == before.groups) {
+            return List.of();
+        }
+        // Mostly this is the very next state, after an entry about one group.
+        int events = recent.size();
+        Group one = events > 1
+                        && !before.recent.isEmpty()
+                        && recent.get(events - 2) == before.recent.get(before.recent.size() - 1)
+                ? groups.get(recent.get(events - 1).group())
+                : null;
+        if (one != null) {
+            return List.of(one);
+        }
         List<Group> changed = new ArrayList<>();
         Iterator<Group> earlier = before.groups.values().iterator();
         Group was = earlier.hasNext() ? earlier.next() : null;
@@ -108,8 +122,8 @@ public record ClusterState(
     }
 
     ClusterState with(Group group, AuditEvent event) {
-        TreeMap<String, Group> changed = new TreeMap<>(groups);
-        Group before = changed.put(group.name(), group);
+        SortedMap<String, Group> changed = lasting(groups).plus(group.name(), group);
+        Group before = groups.get(group.name());
         boolean sameNames = before != null && before.namedAs(group);
         return new ClusterState(
                 changed,
@@ -125,8 +139,7 @@ public record ClusterState(
     }
 
     ClusterState withServing(SortedMap<String, Group> newGroups, AuditEvent event) {
-        TreeMap<String, Group> changed = new TreeMap<>(groups);
-        changed.putAll(newGroups);
+        SortedMap<String, Group> changed = lasting(groups).plusAll(newGroups);
         return new ClusterState(
                 changed,
                 expected,
@@ -198,8 +211,7 @@ public record ClusterState(
 
     /** The state with this group adopted. No group of its name counts as expected or forgotten any more. */
     ClusterState withAdopted(Group group, AuditEvent event) {
-        TreeMap<String, FormerGroup> former = new TreeMap<>(formerGroups);
-        former.remove(group.name());
+        SortedMap<String, FormerGroup> former = lasting(formerGroups).minus(group.name());
         return without(group.name())
                 .withFormerGroups(groups, former, sites, namesIndex, recent)
                 .with(group, event);
@@ -207,8 +219,7 @@ public record ClusterState(
 
     /** The state with an adopted group forgotten; the group's names are to go. */
     ClusterState withoutGroup(Group group, AuditEvent event) {
-        TreeMap<String, Group> left = new TreeMap<>(groups);
-        left.remove(group.name());
+        SortedMap<String, Group> left = lasting(groups).minus(group.name());
         TreeMap<String, FormerGroup> former = new TreeMap<>(formerGroups);
         former.put(
                 group.name(),
@@ -245,8 +256,7 @@ public record ClusterState(
     }
 
     ClusterState withExpected(Expected group, AuditEvent event) {
-        TreeMap<String, Expected> changed = new TreeMap<>(expected);
-        changed.put(group.group(), group);
+        SortedMap<String, Expected> changed = lasting(expected).plus(group.group(), group);
         return new ClusterState(
                 groups,
                 changed,
@@ -265,8 +275,7 @@ public record ClusterState(
     }
 
     private ClusterState without(String name) {
-        TreeMap<String, Expected> left = new TreeMap<>(expected);
-        left.remove(name);
+        SortedMap<String, Expected> left = lasting(expected).minus(name);
         return new ClusterState(
                 groups, left, fleetPause, sites, records, endpoints, formerEndpoints, formerGroups, namesIndex, recent);
     }
@@ -332,5 +341,17 @@ public record ClusterState(
                         : recent.subList(recent.size() - RECENT_LIMIT + 1, recent.size()));
         events.add(event);
         return events;
+    }
+
+    /** A map that can't be changed. The next state shares all of it but what an entry changes, so an entry costs the same in any fleet. */
+    static <V> TreePMap<String, V> lasting(SortedMap<String, V> map) {
+        return map instanceof TreePMap<String, V> already ? already : TreePMap.from(map);
+    }
+
+    /** True if a pause of the fleet or of a site, or the stage of an evacuation, is another than before. These concern many groups. */
+    public boolean ordersDifferFrom(ClusterState before) {
+        return !Objects.equals(fleetPause, before.fleetPause)
+                || !sites.keySet().equals(before.sites.keySet())
+                || sites.keySet().stream().anyMatch(name -> !site(name).orderedAs(before.site(name)));
     }
 }

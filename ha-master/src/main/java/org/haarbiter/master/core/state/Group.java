@@ -95,6 +95,14 @@ public record Group(
         public Maintenance {
             downtimes = Collections.unmodifiableSortedMap(new TreeMap<>(downtimes));
         }
+
+        /** True if by this time of the wall clock the pause or a downtime ends, or a switchover is scheduled. */
+        public boolean dueBy(long wallMillis) {
+            Orders.Scheduled scheduled = orders.switchover();
+            return (pause != null && pause.over(wallMillis))
+                    || (scheduled != null && scheduled.atWallMillis() <= wallMillis)
+                    || (!downtimes.isEmpty() && downtimes.values().stream().anyMatch(each -> each.over(wallMillis)));
+        }
     }
 
     /**

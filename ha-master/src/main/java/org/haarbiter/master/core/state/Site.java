@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.state;
 
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,5 +16,13 @@ public record Site(@Nullable Pause pause, @Nullable Evacuation evacuation) {
     /** True if no member in this site is to become a primary while there is another candidate. */
     public boolean avoided() {
         return evacuation != null && evacuation.stage().avoids();
+    }
+
+    /** True if both have the same pause, and an evacuation at the same stage. */
+    boolean orderedAs(Site other) {
+        return Objects.equals(pause, other.pause)
+                && (evacuation == null || other.evacuation == null
+                        ? evacuation == null && other.evacuation == null
+                        : evacuation.stage() == other.evacuation.stage());
     }
 }

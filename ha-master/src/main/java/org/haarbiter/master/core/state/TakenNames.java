@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.state;
 
 import java.util.Locale;
-import java.util.Map;
-import java.util.stream.Stream;
+import java.util.SortedMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Checks whether a DNS name is taken already. A name in the DNS belongs to one thing only. */
@@ -37,13 +37,10 @@ public final class TakenNames {
 
     /** Why no new group of databases can have this name; null where one can. DNS doesn't tell capital letters from small ones. */
     public static @Nullable String groupProblem(ClusterState state, String name) {
-        Stream<String> former = state.formerGroups().entrySet().stream()
-                .filter(each -> !each.getValue().namesGone())
-                .map(Map.Entry::getKey);
-        String alike = Stream.concat(state.groups().keySet().stream(), former)
-                .filter(other -> other.equalsIgnoreCase(name) && !other.equals(name))
-                .findFirst()
-                .orElse(null);
+        String alike = alike(state.groups(), name, "", any -> true);
+        if (alike == null) {
+            alike = alike(state.formerGroups(), name, "", former -> !former.namesGone());
+        }
         return alike == null
                 ? takenProblem(state, name.toLowerCase(Locale.ROOT))
                 : "the name '" + name + "' is the same in DNS as that of group '" + alike + "' (another name)";
@@ -66,6 +63,26 @@ public final class TakenNames {
                 ? null
                 : "the name '" + name + "' was that of a traffic class of group '" + former
                         + "', which is forgotten, and isn't gone from every DNS server yet (another name, or ask again later)";
+    }
+
+    /**
+     * A name that begins with the prefix and differs from the given name only by capitals; null if there is none. It looks only where a
+     * name begins so: a thousand groups that start at once each ask this many times a second.
+     */
+    private static <V> @Nullable String alike(
+            SortedMap<String, V> known, String name, String prefix, Predicate<V> counts) {
+        String next = ClusterState.lasting(known).ceilingKey(prefix);
+        if (next == null || !next.startsWith(prefix)) {
+            return null;
+        }
+        if (prefix.length() == name.length()) {
+            V found = known.get(prefix);
+            return found != null && !prefix.equals(name) && counts.test(found) ? prefix : null;
+        }
+        char capital = Character.toUpperCase(name.charAt(prefix.length()));
+        char small = Character.toLowerCase(capital);
+        String alike = alike(known, name, prefix + capital, counts);
+        return alike != null || small == capital ? alike : alike(known, name, prefix + small, counts);
     }
 
     private TakenNames() {}

@@ -12,13 +12,17 @@ import org.haarbiter.lab.Host;
 import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.words.Endpoint;
 
-/** Masters as processes that answer for a zone themselves. Each has an address of its own, and all have the same ports. */
-final class ConsoleMasters implements AutoCloseable {
+/** Masters as processes, each on a loopback address of its own. They answer for their zone themselves, and m1 is read back. */
+final class LoopbackMasters implements AutoCloseable {
     static final String CLUSTER = "members";
     static final int RAFT = 17_101;
     static final int AGENTS = 17_201;
     static final int ADMIN = 17_301;
-    private static final int DNS = 17_053;
+    static final int DNS = 17_053;
+    static final String ZONE = "db.test";
+
+    /** The sites of m1, m2 and m3. */
+    static final List<String> SITES = List.of("south", "west", "north");
 
     /** By number, the masters whose admin port is at another host than their other ports. */
     final Map<Integer, String> adminHosts = new TreeMap<>();
@@ -28,7 +32,7 @@ final class ConsoleMasters implements AutoCloseable {
     private final List<ServerProcess> processes = new ArrayList<>();
 
     /** Starts no master yet. */
-    ConsoleMasters(Path work, int count) {
+    LoopbackMasters(Path work, int count) {
         this.work = work;
         this.count = count;
     }
@@ -45,11 +49,24 @@ final class ConsoleMasters implements AutoCloseable {
 
     /** @param more further lines of its settings */
     ServerProcess start(int number, String more) throws IOException {
+        return start(number, more, Arena.home());
+    }
+
+    /** Starts a master of the build in a checkout. A number beyond the count is that of a master that is to be added. */
+    ServerProcess start(int number, String more, Path checkout) throws IOException {
         Path directory = Files.createDirectories(work.resolve("m" + number));
         StringBuilder settings = new StringBuilder("cluster-id: " + CLUSTER + "\nname: m" + number + "\nmasters:\n");
-        for (int i = 1; i <= count; i++) {
-            settings.append("  m%d: {raft: \"%s:%d\", agents: \"%s:%d\", admin: \"%s:%d\"}\n"
-                    .formatted(i, host(i), RAFT, host(i), AGENTS, adminHosts.getOrDefault(i, host(i)), ADMIN));
+        for (int i = 1; i <= Math.max(count, number); i++) {
+            settings.append("  m%d: {raft: \"%s:%d\", agents: \"%s:%d\", admin: \"%s:%d\", site: %s}\n"
+                    .formatted(
+                            i,
+                            host(i),
+                            RAFT,
+                            host(i),
+                            AGENTS,
+                            adminHosts.getOrDefault(i, host(i)),
+                            ADMIN,
+                            SITES.get((i - 1) % SITES.size())));
         }
         settings.append("""
         data-directory: raft
@@ -65,7 +82,7 @@ final class ConsoleMasters implements AutoCloseable {
         ServerProcess process = new ServerProcess(
                 "m" + number,
                 Host.here(),
-                List.of(Arena.launcher("ha-master"), "--config", file.toString()),
+                List.of(checkout.resolve("scripts/ha-master").toString(), "--config", file.toString()),
                 directory.resolve("log"));
         processes.add(process);
         process.start();
