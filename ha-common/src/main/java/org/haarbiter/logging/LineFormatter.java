@@ -19,7 +19,7 @@ final class LineFormatter extends Formatter {
     @Override
     public String format(LogRecord event) {
         String line = time.format(event.getInstant()) + " " + event.getLevel().getName() + " " + event.getLoggerName()
-                + ": " + formatMessage(event) + "\n";
+                + ": " + Logging.label() + formatMessage(event) + "\n";
         if (event.getThrown() == null) {
             return line;
         }

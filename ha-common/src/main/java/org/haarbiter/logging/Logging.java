@@ -14,7 +14,19 @@ public final class Logging {
     private static final Logger PROTOBUF = Logger.getLogger("com.google.protobuf");
     private static final Logger OURS = Logger.getLogger("org.haarbiter");
 
+    private static final InheritableThreadLocal<String> LABEL = new InheritableThreadLocal<>();
+
     private Logging() {}
+
+    /** From now on the messages of this thread, and of every thread that it starts, begin with the name in brackets. */
+    public static void labelThread(String name) {
+        LABEL.set("[" + name + "] ");
+    }
+
+    static String label() {
+        String label = LABEL.get();
+        return label == null ? "" : label;
+    }
 
     /** Sets the format and the levels: ours from INFO on, libraries' from WARNING on. Called once, first thing in main. */
     public static void configure() {

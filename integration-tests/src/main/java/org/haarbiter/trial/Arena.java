@@ -354,13 +354,24 @@ public final class Arena implements AutoCloseable {
      */
     ReplicatedGroup<? extends DatabaseServer> addNeighbour(String name, int number, ArenaPlan.Engine engine)
             throws IOException {
+        ReplicatedGroup<? extends DatabaseServer> added = prepareNeighbour(name, number, engine);
+        added.servers().forEach(server -> startProcess(agent(server.name())));
+        return added;
+    }
+
+    /** The same, but the agents' settings are only written. */
+    ReplicatedGroup<? extends DatabaseServer> prepareNeighbour(String name, int number, ArenaPlan.Engine engine)
+            throws IOException {
         ReplicatedGroup<? extends DatabaseServer> added = startNeighbour(name, number, engine);
         for (int i = 1; i <= NEIGHBOURS_MEMBERS; i++) {
-            DatabaseServer server = added.servers().get(i - 1);
-            writeAgent(name, i, server, engine);
-            startProcess(agent(server.name()));
+            writeAgent(name, i, added.servers().get(i - 1), engine);
         }
         return added;
+    }
+
+    /** The settings file of a server's agent. */
+    Path agentSettings(String server) {
+        return plan.work().resolve("agent-" + server).resolve("ha-agent.yaml");
     }
 
     /**
@@ -1174,5 +1185,24 @@ public final class Arena implements AutoCloseable {
             throw failed;
         }
         Secrets.mustNotBeSaid(plan.work());
+    }
+
+    /** Copies an agent's settings into the directory of a process that serves many servers. */
+    Path shareAgent(String server, Path directory) throws IOException {
+        Path file = agentSettings(server);
+        return Files.writeString(
+                Files.createDirectories(directory).resolve(server + ".yaml"),
+                Files.readString(file)
+                        .replaceAll(
+                                "(state-directory|credentials-file): ",
+                                "$1: " + file.toAbsolutePath().getParent() + "/"));
+    }
+
+    /** Starts one process with the agents of a directory. */
+    ServerProcess startSharedAgent(Path directory) throws IOException {
+        ServerProcess process = process("agent-shared", "ha-agent", directory, controlHost(), directory.resolve("log"));
+        agents.put("shared", process);
+        process.start();
+        return process;
     }
 }

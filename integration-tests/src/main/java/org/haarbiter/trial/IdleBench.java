@@ -33,6 +33,18 @@ public final class IdleBench implements Callable<Integer> {
     @Option(names = "--seconds", defaultValue = "30", description = "seconds measured (default: ${DEFAULT-VALUE})")
     private int seconds = 30;
 
+    @Option(
+            names = "--shared",
+            paramLabel = "GROUPS",
+            description = "so many more groups of 3 servers, all served by one agent process (0 to 20)")
+    private int shared;
+
+    @Option(
+            names = "--profile",
+            paramLabel = "fast|normal|wide",
+            description = "timing profile (default: ${DEFAULT-VALUE})")
+    private String profile = "fast";
+
     @Option(names = "--json", description = "the last line is one JSON object")
     private boolean json;
 
@@ -47,12 +59,20 @@ public final class IdleBench implements Callable<Integer> {
             throw new IllegalArgumentException(
                     "--settle " + settleSeconds + " --seconds " + seconds + " (must be at least 0 and at least 1)");
         }
+        if (shared < 0 || shared > 20) {
+            throw new IllegalArgumentException("--shared " + shared + " (must be 0 to 20)");
+        }
         Path work = Arena.passingWorkDirectory("ha-arbiter-idle-");
         Map<String, Object> values = new LinkedHashMap<>();
-        try (Arena arena = Arena.open(ArenaPlan.of(engine, work, false))) {
+        try (Arena arena = Arena.open(ArenaPlan.of(engine, work, false).withProfile(profile))) {
             arena.awaitPrimary(START_LIMIT);
             arena.api().awaitWhole(Arena.GROUP, arena.plan().members(), START_LIMIT);
             TreeMap<String, Long> pids = pids(arena);
+            if (shared > 0) {
+                pids.put(
+                        "one for " + shared * Arena.NEIGHBOURS_MEMBERS + " servers",
+                        share(arena, work.resolve("shared")));
+            }
             TimeUnit.SECONDS.sleep(settleSeconds);
             Map<String, Double> before = new TreeMap<>();
             for (Map.Entry<String, Long> one : pids.entrySet()) {
@@ -83,5 +103,20 @@ public final class IdleBench implements Callable<Integer> {
             pids.put("agent " + server.name(), arena.agent(server.name()).pid());
         }
         return pids;
+    }
+
+    /** Starts the further groups and their one agent process, and gives its pid once they are whole. */
+    private long share(Arena arena, Path directory) throws IOException {
+        for (int i = 1; i <= shared; i++) {
+            for (DatabaseServer server :
+                    arena.prepareNeighbour("shard-" + i, i, engine).servers()) {
+                arena.shareAgent(server.name(), directory);
+            }
+        }
+        long pid = arena.startSharedAgent(directory).pid();
+        for (int i = 1; i <= shared; i++) {
+            arena.api().awaitWhole("shard-" + i, Arena.NEIGHBOURS_MEMBERS, START_LIMIT);
+        }
+        return pid;
     }
 }

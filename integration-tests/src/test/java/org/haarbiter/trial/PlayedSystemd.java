@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -275,6 +276,15 @@ final class PlayedSystemd implements AutoCloseable {
     }
 
     /** How often the watchdog was fed since the last start. */
+    /** Runs the unit's ExecReload. */
+    synchronized void reload() throws IOException, InterruptedException {
+        String pid = Long.toString(Objects.requireNonNull(main).pid());
+        new ProcessBuilder(
+                        "sh", "-c", setting("ExecReload").replace("/bin/", "").replace("$MAINPID", pid))
+                .start()
+                .waitFor();
+    }
+
     synchronized int feeds() {
         return feeds;
     }

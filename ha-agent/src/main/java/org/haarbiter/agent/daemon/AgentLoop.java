@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -31,7 +30,6 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Surplus;
-import org.haarbiter.supervisor.Supervisor;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Goal;
@@ -85,8 +83,8 @@ public final class AgentLoop implements AutoCloseable {
     private final Path surplusDirectory;
     private volatile @Nullable String progress;
     private final EventExecutor thread;
-    private final Supervisor supervisor;
-    private final CountDownLatch looked = new CountDownLatch(1);
+    private final Supervision supervision;
+    private volatile boolean looked;
     private volatile boolean closed;
     private volatile @Nullable Failure failed;
     private volatile @Nullable Sighting latest;
@@ -144,7 +142,7 @@ public final class AgentLoop implements AutoCloseable {
      * @param surplusDirectory the directory in which the data that only this server held is saved before a rebuild
      * @param thread the thread that owns the core, and calls {@code masters} and {@code lastWord}. Its queue is bounded: one probe,
      *     one command and one fence at a time, and the end of each server process
-     * @param supervisor is told after each turn of that thread, unless a fence has been under way for too long. Then it is better
+     * @param supervision is told after each turn of that thread, unless a fence has been under way for too long. Then it is better
      *     that another process fences
      */
     public AgentLoop(
@@ -158,7 +156,7 @@ public final class AgentLoop implements AutoCloseable {
             UnaryOperator<Sighting> lastWord,
             Path surplusDirectory,
             EventExecutor thread,
-            Supervisor supervisor) {
+            Supervision supervision) {
         this.core = core;
         this.engine = engine;
         this.timing = timing;
@@ -168,7 +166,7 @@ public final class AgentLoop implements AutoCloseable {
         this.peers = peers;
         this.lastWord = lastWord;
         this.thread = thread;
-        this.supervisor = supervisor;
+        this.supervision = supervision;
         this.looks = Executors.newSingleThreadExecutor(named("look"));
         this.commands = Executors.newSingleThreadExecutor(named("command"));
         this.fences = Executors.newSingleThreadExecutor(named("fence"));
@@ -268,7 +266,7 @@ public final class AgentLoop implements AutoCloseable {
             long now = ticker.nanos();
             patientNanos = core.patienceNanos(now) > 0 ? now : patientNanos;
             if (fencingNanos == 0 || now - Math.max(fencingNanos, patientNanos) < FENCE_STANDS_STILL_NANOS) {
-                supervisor.turned(now);
+                supervision.turned(now);
             }
         } catch (RuntimeException e) {
             LOG.error("a fault in the agent itself", e);
@@ -278,7 +276,7 @@ public final class AgentLoop implements AutoCloseable {
 
     private void sleep() {
         long now = ticker.nanos();
-        long next = Math.min(Math.min(nextBeatNanos, core.deadlineNanos(now)), supervisor.dueNanos(now));
+        long next = Math.min(Math.min(nextBeatNanos, core.deadlineNanos(now)), supervision.dueNanos(now));
         Future<?> before = waking;
         if (before != null) {
             if (wakeNanos <= next) {
@@ -361,7 +359,7 @@ public final class AgentLoop implements AutoCloseable {
                 if (observation != null) {
                     core.observed(observation, began);
                     sayUnreached();
-                    looked.countDown();
+                    looked = true;
                 }
                 if (lookAgain) {
                     lookAgain = false;
@@ -475,7 +473,8 @@ public final class AgentLoop implements AutoCloseable {
         } else if (step instanceof Step.Seal) {
             return engine.seal(limit);
         } else if (step instanceof Step.Promote promote) {
-            engine.promote(promote.promotion(), () -> core.permitted(promote.epoch(), ticker.nanos()), limit);
+            engine.promote(
+                    promote.promotion(), () -> !closed && core.permitted(promote.epoch(), ticker.nanos()), limit);
         } else if (step instanceof Step.Settle) {
             engine.settle(limit);
         } else if (step instanceof Step.Follow follow) {
@@ -515,9 +514,9 @@ public final class AgentLoop implements AutoCloseable {
         return TimeUnit.MILLISECONDS.toNanos(millis);
     }
 
-    /** Waits until the server was looked at for the first time. */
-    void awaitLooked() throws InterruptedException {
-        looked.await();
+    /** True once the server was looked at. Any thread. */
+    boolean looked() {
+        return looked;
     }
 
     /**
@@ -572,9 +571,17 @@ public final class AgentLoop implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        health = null;
         looks.shutdownNow();
         commands.shutdownNow();
         fences.shutdownNow();
         rebuilds.shutdownNow();
+    }
+
+    /** Waits until the command that was under way at {@link #close} has ended, or its time is up. */
+    void awaitCommand() throws InterruptedException {
+        if (!commands.awaitTermination(timing.commandMillis(), TimeUnit.MILLISECONDS)) {
+            LOG.warn("a command is still under way after {} ms", timing.commandMillis());
+        }
     }
 }

@@ -1,25 +1,13 @@
 package org.haarbiter.agent.daemon;
 
-import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.URI;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
-import java.util.function.Function;
-import org.haarbiter.agent.engine.Engine;
-import org.haarbiter.http.HttpPort.Reply;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.RefusalsCollector;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsCollector;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.haarbiter.logging.Logging;
-import org.haarbiter.process.Niceness;
 import org.haarbiter.settings.SettingsException;
-import org.haarbiter.words.Endpoint;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,24 +18,17 @@ import org.slf4j.LoggerFactory;
  * arguments or settings.
  */
 public final class AgentMain {
-    /** The largest burst of requests from one address. Several load balancers behind one address ask every second or so. */
-    private static final int REQUESTS_AT_ONCE = 1_000;
-
-    private static final int REQUESTS_PER_SECOND = 200;
-
     private static final String USAGE = """
-            usage: ha-agent [check | fence-after-stop] --config FILE [--check]
+            usage: ha-agent [check | fence-after-stop] --config FILE|DIRECTORY [--check]
 
               check              says whether this host is ready: the server's settings, the account's privileges (with the statement
                                  that grants what is missing), disk, ports, masters, certificates; exit code 1 where it isn't
               fence-after-stop   for ExecStopPost in a systemd unit: fences the server, unless SERVICE_RESULT says that the agent
                                  stopped in good order, or the server is a replica at its work
-              --config FILE      the settings; every key: docs/configuration.md
+              --config FILE      the settings; every key: docs/configuration.md. SIGHUP has them read again
+              --config DIRECTORY one process serves a server for each *.yaml in it. NAME.d is taken where NAME.yaml doesn't exist
               --check            read the settings, say what is wrong with them, and end
             """;
-
-    /** The stop hook's time limit: longer than a server takes to come up, or to be freed from memory. */
-    private static final Duration HOOK_LIMIT = Duration.ofSeconds(20);
 
     private AgentMain() {}
 
@@ -84,18 +65,14 @@ public final class AgentMain {
             if (hook && leftInGoodOrder()) {
                 return;
             }
-            AgentSettings settings = AgentSettings.read(file);
-            if (check) {
-                System.out.println(file + ": no mistakes");
-                return;
-            }
-            if (host) {
-                System.exit(report(HostCheck.run(settings, file)) ? 0 : 1);
+            SettingsFiles files = SettingsFiles.of(file);
+            if (check || host) {
+                System.exit(check(files, host));
             }
             if (hook) {
-                System.exit(fence(settings) ? 0 : 1);
+                System.exit(fence(files));
             }
-            run(settings, file);
+            run(files, file);
         } catch (SettingsException e) {
             System.err.println(e.getMessage());
             System.exit(2);
@@ -105,9 +82,28 @@ public final class AgentMain {
         }
     }
 
-    private static boolean report(List<HostCheck.Finding> findings) {
-        findings.forEach(finding -> System.out.println(finding.words()));
-        return findings.stream().allMatch(finding -> finding.missing().isEmpty());
+    /** Reads each file, and looks at the host for each if asked to. Gives the exit code. */
+    private static int check(SettingsFiles files, boolean host) {
+        Map<Path, AgentSettings> taken = new HashMap<>();
+        int code = 0;
+        for (Path file : files.listSome()) {
+            try {
+                AgentSettings settings = AgentSettings.read(file);
+                SettingsFiles.checkBeside(file, settings, taken);
+                taken.put(file, settings);
+                if (!host || files.many()) {
+                    System.out.println(file + ": no mistakes");
+                }
+                for (HostCheck.Finding finding : host ? HostCheck.run(settings, file) : List.<HostCheck.Finding>of()) {
+                    System.out.println(finding.words());
+                    code = Math.max(code, finding.missing().isEmpty() ? 0 : 1);
+                }
+            } catch (SettingsException e) {
+                System.err.println(e.getMessage());
+                code = 2;
+            }
+        }
+        return code;
     }
 
     private static boolean leftInGoodOrder() {
@@ -129,74 +125,47 @@ public final class AgentMain {
         return inGoodOrder;
     }
 
-    private static boolean fence(AgentSettings settings) {
-        // Not closed: closing waits for threads, and this process ends now.
-        return StopHook.fence(
-                settings.server().open(),
-                Duration.ofMillis(settings.timing().hungMillis()),
-                Duration.ofMillis(settings.timing().fenceBudgetMillis()),
-                HOOK_LIMIT);
+    /** Fences all servers at once, and gives the worst exit code. */
+    private static int fence(SettingsFiles files) {
+        List<CompletableFuture<Integer>> codes = files.listSome().stream()
+                .map(file -> CompletableFuture.supplyAsync(
+                        () -> fence(file, files.many()), task -> new Thread(task, "hook").start()))
+                .toList();
+        return codes.stream().mapToInt(CompletableFuture::join).max().orElseThrow();
     }
 
-    private static void run(AgentSettings settings, Path file) throws IOException, InterruptedException {
-        Logger log = LoggerFactory.getLogger(AgentMain.class);
-        Supervision supervision =
-                Supervision.of(System.getenv(), ProcessHandle.current().pid(), file, settings.timing());
-        Engine engine = settings.server().open();
-        AgentNode node = new AgentNode(
-                settings.identity(),
-                engine,
-                settings.timing(),
-                settings.stateDirectory(),
-                settings.masters(),
-                settings.tls() == null ? null : Tls.load(settings.tls()),
-                supervision);
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(node), "stop"));
-        List<PortLimits> ports = new CopyOnWriteArrayList<>(engine.ports());
-        ports.add(node.limits());
-        Endpoint metrics = settings.metrics();
-        if (metrics != null) {
-            CollectorRegistry registry = new CollectorRegistry();
-            new AgentMetrics(node).register(registry);
-            Tls tls = node.tls();
-            if (tls != null) {
-                new TlsCollector(tls).register(registry);
-            }
-            new RefusalsCollector(() -> ports).register(registry);
-            OpenPort port = open("metrics", metrics, Pages.metrics(registry));
-            ports.add(port.limits());
-            log.info("metrics at http://{}:{}/metrics", metrics.host(), port.port());
+    private static int fence(Path file, boolean many) {
+        if (many) {
+            Logging.labelThread(SettingsFiles.name(file));
         }
-        Endpoint health = settings.health();
-        if (health != null) {
-            OpenPort port = open("health", health, Pages.health(node.health(settings.identity(), settings.timing())));
-            ports.add(port.limits());
-            log.info("health for load balancers at http://{}:{}/", health.host(), port.port());
+        try {
+            AgentSettings settings = AgentSettings.read(file);
+            // Not closed: closing waits for threads, and this process ends now.
+            return StopHook.fence(settings, settings.server().open(), many ? StopHook.SHARED_LIMIT : StopHook.LIMIT)
+                    ? 0
+                    : 1;
+        } catch (SettingsException e) {
+            System.err.println(e.getMessage());
+            return 2;
+        } catch (RuntimeException e) {
+            LoggerFactory.getLogger(StopHook.class).error("a fault in the hook itself", e);
+            return 1;
         }
-        log.info(
-                "agent of member {} of group {} is up",
-                settings.identity().member(),
-                settings.identity().group());
-        node.awaitReady();
-        Niceness.lowerCompilers();
-        // Until SIGTERM: the threads of the node do the work.
-        new CountDownLatch(1).await();
     }
 
-    private static void stop(AgentNode node) {
-        if (!node.stop()) {
+    private static void run(SettingsFiles files, Path given) throws IOException, InterruptedException {
+        AgentProcess process = new AgentProcess(
+                files, ServiceUnit.of(System.getenv(), ProcessHandle.current().pid(), given));
+        Hangup.then(process::reload);
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(process), "stop"));
+        process.run();
+    }
+
+    private static void stop(AgentProcess process) {
+        if (!process.stop()) {
             // The log may be closed already.
             System.err.println("ha-agent: the server couldn't be left in good order (a stop hook fences it)");
             Runtime.getRuntime().halt(1);
         }
-    }
-
-    private static OpenPort open(String name, Endpoint address, Function<URI, Reply> pages) throws IOException {
-        return new OpenPort(
-                name,
-                new InetSocketAddress(address.host(), address.port()),
-                REQUESTS_AT_ONCE,
-                REQUESTS_PER_SECOND,
-                pages);
     }
 }

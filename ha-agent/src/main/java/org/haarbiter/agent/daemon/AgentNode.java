@@ -54,10 +54,10 @@ public final class AgentNode implements AutoCloseable {
     private final Engine engine;
     private final EpochFile epochFile;
     private final ExecutorService epochWriter;
-    private final LinkLoop links = new LinkLoop();
+    private final LinkLoop links;
     private final List<LinkClient> masters = new ArrayList<>();
     private final PeerLinks peers;
-    private final @Nullable Tls tls;
+
     private final @Nullable TlsRenewal renewal;
     private final Supervision supervision;
     private final LeftLease leftLease;
@@ -76,7 +76,7 @@ public final class AgentNode implements AutoCloseable {
      *
      * @param engine the engine, which is closed with this node
      * @param supervision the service manager, which is told the agent's status
-     * @throws IOException if the state directory can't be used
+     * @throws IOException if the state directory or the port for peers can't be used; the engine isn't closed then
      */
     public AgentNode(
             Identity identity,
@@ -89,8 +89,7 @@ public final class AgentNode implements AutoCloseable {
             throws IOException {
         this.engine = engine;
         this.sources = new SourceTrials(this::unreachable, Ticker.SYSTEM);
-        this.tls = tls;
-        this.renewal = tls == null ? null : new TlsRenewal(tls);
+
         this.supervision = supervision;
         this.epochFile = new EpochFile(stateDirectory);
         long knownEpoch = epochFile.read();
@@ -121,6 +120,7 @@ public final class AgentNode implements AutoCloseable {
                 left == Long.MIN_VALUE ? left : now + left,
                 wholeHistory.read(),
                 now);
+        this.links = new LinkLoop();
         LinkSettings linkSettings = LinkSettings.of(timing);
         Heard heard = new Heard(sources);
         for (Endpoint address : masterAddresses) {
@@ -134,15 +134,21 @@ public final class AgentNode implements AutoCloseable {
                     Ticker.SYSTEM,
                     heard));
         }
-        this.peers = new PeerLinks(
-                identity.group(),
-                identity.agent(),
-                tls,
-                LinkSettings.amongPeers(timing),
-                links,
-                Ticker.SYSTEM,
-                heard::asked,
-                heard::answered);
+        try {
+            this.peers = new PeerLinks(
+                    identity.group(),
+                    identity.agent(),
+                    tls,
+                    LinkSettings.amongPeers(timing),
+                    links,
+                    Ticker.SYSTEM,
+                    heard::asked,
+                    heard::answered);
+        } catch (IOException e) {
+            links.close();
+            throw e;
+        }
+        this.renewal = tls == null ? null : new TlsRenewal(tls);
         this.loop = new AgentLoop(
                 core,
                 engine,
@@ -168,7 +174,7 @@ public final class AgentNode implements AutoCloseable {
                 this::lastWord,
                 stateDirectory.resolve("surplus"),
                 links.thread(),
-                supervision.supervisor());
+                supervision);
         heard.loop = loop;
         masters.forEach(LinkClient::start);
         sources.start();
@@ -192,9 +198,7 @@ public final class AgentNode implements AutoCloseable {
 
     private void send(List<LinkClient> receivers, Heartbeat heartbeat) {
         LinkClient.sendToAll(receivers, heartbeat);
-        if (supervision.supervisor().present()) {
-            supervision.supervisor().status(status(heartbeat.sighting()));
-        }
+        supervision.status(() -> status(heartbeat.sighting()));
         long epoch = heartbeat.sighting().acceptedEpoch();
         if (epoch > rememberedEpoch && !remembering) {
             remembering = true;
@@ -284,12 +288,6 @@ public final class AgentNode implements AutoCloseable {
         return peers.limits();
     }
 
-    /** The TLS keys and trust of the links to masters and peers; null if the links are plain. */
-    @Nullable
-    Tls tls() {
-        return tls;
-    }
-
     /** The loop, for metrics and watchdogs. */
     public AgentLoop loop() {
         return loop;
@@ -354,12 +352,6 @@ public final class AgentNode implements AutoCloseable {
         }
     }
 
-    /** Waits until its server was looked at, and tells the service manager that the agent is ready. */
-    void awaitReady() throws InterruptedException {
-        loop.awaitLooked();
-        supervision.supervisor().ready();
-    }
-
     /**
      * Stops in good order. A server that takes writes under a running lease goes on, and the lease is left for the next agent. Any other
      * server is fenced first.
@@ -367,7 +359,7 @@ public final class AgentNode implements AutoCloseable {
      * @return false if that wasn't possible: whoever started this process must then see to it that the server is fenced
      */
     boolean stop() {
-        supervision.supervisor().stopping();
+
         @Nullable Long heldUntil = loop.leave(STOP_LIMIT);
         boolean left = heldUntil != null;
         if (heldUntil != null && heldUntil != Long.MIN_VALUE) {

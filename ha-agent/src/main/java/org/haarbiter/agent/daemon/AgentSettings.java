@@ -67,7 +67,7 @@ public record AgentSettings(
                 address,
                 root.endpoint("agent-address"),
                 root.flag("electable", true));
-        List<Endpoint> masters = root.endpoints("masters", 1, 9);
+        List<Endpoint> masters = root.endpoints("masters", 1, 14);
         Endpoint metrics = root.has("metrics") ? root.endpoint("metrics") : null;
         Endpoint health = root.has("health") ? root.endpoint("health") : null;
         EngineSettings server = kind.read(

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.core.Identity;
 import org.haarbiter.agent.engine.Engine;
@@ -112,8 +113,15 @@ final class HostCheck {
                             && !words.contains(COMMAND)
                             && settings > 0
                             && settings < words.size()
-                            && isSame(process.pid(), Path.of(words.get(settings)), file);
+                            && serves(process.pid(), Path.of(words.get(settings)), file);
                 });
+    }
+
+    private static boolean serves(long pid, Path theirs, Path file) {
+        Path directory = Objects.requireNonNull(file.toAbsolutePath().getParent());
+        return isSame(pid, theirs, file)
+                || isSame(pid, theirs, directory)
+                || isSame(pid, SettingsFiles.standIn(theirs), directory);
     }
 
     /**

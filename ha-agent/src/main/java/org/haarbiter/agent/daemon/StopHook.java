@@ -31,12 +31,34 @@ final class StopHook {
     private static final long CLOSING_NANOS = 1_000_000_000;
 
     /**
-     * The time limit if the server isn't there at all. Such a server has no process that could write, and the next agent waits for this
+     * One part in this many of the time limit is spent on a server that isn't there at all. Such a server has no process that could write, and the next agent waits for this
      * hook.
      */
-    private static final Duration ABSENT_LIMIT = Duration.ofSeconds(2);
+    private static final int ABSENT_FRACTION = 10;
+
+    /** The time limit: longer than a server takes to come up, or to be freed from memory. */
+    static final Duration LIMIT = Duration.ofSeconds(20);
+
+    /** The time limit among other servers. They stay fenced until the hook ends, and the next agent goes on where it gave up. */
+    static final Duration SHARED_LIMIT = Duration.ofSeconds(2);
 
     private StopHook() {}
+
+    /** Fences the server of these settings if it must be fenced, and says whether it is sure that it takes no writes. */
+    static boolean fence(AgentSettings settings, Engine engine, Duration limit) {
+        return fence(
+                engine,
+                Duration.ofMillis(settings.timing().hungMillis()),
+                Duration.ofMillis(settings.timing().fenceBudgetMillis()),
+                limit);
+    }
+
+    /** The same with an engine of its own, in a process that goes on. The log says how it went. */
+    static void fenceAndClose(AgentSettings settings) {
+        try (Engine engine = settings.server().open()) {
+            fence(settings, engine, LIMIT);
+        }
+    }
 
     /**
      * Whether the agent stopped in good order, by what systemd tells a hook (systemd.exec(5), SERVICE_RESULT).
@@ -106,7 +128,7 @@ final class StopHook {
             }
             boolean absent =
                     seen.state() == ServerState.UNKNOWN && seen.instance().isEmpty();
-            Duration patience = absent && ABSENT_LIMIT.compareTo(limit) < 0 ? ABSENT_LIMIT : limit;
+            Duration patience = absent ? limit.dividedBy(ABSENT_FRACTION) : limit;
             if (System.nanoTime() - start > patience.toNanos()) {
                 if (fenced) {
                     LOG.warn("the server's clients are cut; it isn't read-only yet, since commits still wait");

@@ -19,15 +19,15 @@ class SupervisionTest {
 
     @Test
     void theHookMustBeInForceForThisProcessAndTheseSettings() {
-        assertThat(Supervision.hookMissing("MainPID=12\n" + HOOK, 12, SETTINGS)).isNull();
-        assertThat(Supervision.hookMissing("MainPID=12\n" + HOOK, 1, SETTINGS))
+        assertThat(ServiceUnit.hookMissing("MainPID=12\n" + HOOK, 12, SETTINGS)).isNull();
+        assertThat(ServiceUnit.hookMissing("MainPID=12\n" + HOOK, 1, SETTINGS))
                 .contains("another process is the unit's main one");
-        assertThat(Supervision.hookMissing("MainPID=0\n", 12, SETTINGS)).contains("another process");
-        assertThat(Supervision.hookMissing("MainPID=12\nExecStopPost=\n", 12, SETTINGS))
+        assertThat(ServiceUnit.hookMissing("MainPID=0\n", 12, SETTINGS)).contains("another process");
+        assertThat(ServiceUnit.hookMissing("MainPID=12\nExecStopPost=\n", 12, SETTINGS))
                 .isEqualTo("its unit has no ExecStopPost=... fence-after-stop --config /etc/ha-arbiter/agent-a.yaml");
-        assertThat(Supervision.hookMissing("MainPID=12\n" + HOOK.replace("agent-a", "agent-b"), 12, SETTINGS))
+        assertThat(ServiceUnit.hookMissing("MainPID=12\n" + HOOK.replace("agent-a", "agent-b"), 12, SETTINGS))
                 .contains("has no ExecStopPost");
-        assertThat(Supervision.hookMissing("MainPID=12\n" + HOOK.replace("fence-after-stop", "--check"), 12, SETTINGS))
+        assertThat(ServiceUnit.hookMissing("MainPID=12\n" + HOOK.replace("fence-after-stop", "--check"), 12, SETTINGS))
                 .contains("has no ExecStopPost");
     }
 

@@ -60,11 +60,11 @@ class UnitFileTest {
         // As systemctl shows it.
         String shown =
                 "MainPID=1\nExecStopPost={ path=/x ; argv[]=" + unit.get("ExecStopPost") + " ; ignore_errors=no }";
-        assertThat(Supervision.hookMissing(shown, 1, Path.of(settings))).isNull();
+        assertThat(ServiceUnit.hookMissing(shown, 1, Path.of(settings))).isNull();
         assertThat(unit)
                 .containsEntry("Type", "notify")
                 .containsEntry("NotifyAccess", "main")
-                .containsEntry("Environment", Supervision.UNIT + "=%n")
+                .containsEntry("Environment", ServiceUnit.UNIT + "=%n")
                 .containsEntry("WatchdogSignal", "SIGKILL")
                 .containsEntry("SuccessExitStatus", "143")
                 .containsEntry("Restart", "always")

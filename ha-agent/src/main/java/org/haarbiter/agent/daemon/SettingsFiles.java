@@ -1,0 +1,125 @@
+package org.haarbiter.agent.daemon;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.haarbiter.settings.SettingsException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of one process: a file for one server, or a directory with a file for each.
+ *
+ * @param path the file or the directory
+ */
+record SettingsFiles(Path path) {
+    /** The launcher's heap holds so many agents. */
+    static final int MOST_SERVERS = 64;
+
+    private static final String ENDING = ".yaml";
+
+    /**
+     * The settings that {@code --config} means. The directory NAME.d stands in for NAME.yaml, so that one unit serves both.
+     *
+     * @throws SettingsException if both exist
+     */
+    static SettingsFiles of(Path given) {
+        if (!given.toString().endsWith(ENDING)) {
+            return new SettingsFiles(given);
+        }
+        Path directory = standIn(given);
+        if (Files.isDirectory(directory) && Files.exists(given)) {
+            throw new SettingsException(
+                    List.of(given + ": " + directory
+                            + " exists too (must be one of them: move the file into the directory)"),
+                    null);
+        }
+        return new SettingsFiles(Files.isDirectory(directory) ? directory : given);
+    }
+
+    /** The directory that may stand in for this file. */
+    static Path standIn(Path file) {
+        return file.resolveSibling(name(file) + ".d");
+    }
+
+    /** True if the process may serve several servers. */
+    boolean many() {
+        return Files.isDirectory(path);
+    }
+
+    /** A server's name in the log: its file's, without the ending. */
+    static String name(Path file) {
+        String name = String.valueOf(file.getFileName());
+        return name.endsWith(ENDING) ? name.substring(0, name.length() - ENDING.length()) : name;
+    }
+
+    /**
+     * The servers' files as they are now, by name. Hidden files and subdirectories are left out.
+     *
+     * @throws SettingsException if the directory can't be read
+     */
+    List<Path> list() {
+        if (!many()) {
+            return List.of(path);
+        }
+        try (Stream<Path> all = Files.list(path)) {
+            return all.filter(file ->
+                            file.toString().endsWith(ENDING) && !name(file).startsWith(".") && !Files.isDirectory(file))
+                    .sorted()
+                    .toList();
+        } catch (IOException e) {
+            throw new SettingsException(
+                    List.of(path + ": can't be read: " + e + " (must be open to the agent's user)"), e);
+        }
+    }
+
+    /**
+     * The same as {@link #list}.
+     *
+     * @throws SettingsException also if there is no file
+     */
+    List<Path> listSome() {
+        List<Path> files = list();
+        if (files.isEmpty()) {
+            throw new SettingsException(
+                    List.of(path + ": no file in it ends in .yaml (must be one for each server)"), null);
+        }
+        return files;
+    }
+
+    /**
+     * Refuses a server that can't be served beside the others.
+     *
+     * @throws SettingsException if the process is full, or the settings share what only one agent can have
+     */
+    static void checkBeside(Path file, AgentSettings settings, Map<Path, AgentSettings> others) {
+        if (others.size() >= MOST_SERVERS) {
+            throw new SettingsException(
+                    List.of(file + ": one process serves at most " + MOST_SERVERS
+                            + " servers (put it into another unit's directory)"),
+                    null);
+        }
+        new TreeMap<>(others).forEach((otherFile, other) -> {
+            String shared = shared(settings, other);
+            if (shared != null) {
+                throw new SettingsException(
+                        List.of(file + ": " + shared + " is " + otherFile.getFileName() + "'s already (must differ)"),
+                        null);
+            }
+        });
+    }
+
+    private static @Nullable String shared(AgentSettings one, AgentSettings other) {
+        if (one.identity().address().equals(other.identity().address())) {
+            return "address: " + one.identity().address();
+        }
+        if (one.identity().agent().equals(other.identity().agent())) {
+            return "agent-address: " + one.identity().agent();
+        }
+        Path state = one.stateDirectory().toAbsolutePath().normalize();
+        return state.equals(other.stateDirectory().toAbsolutePath().normalize()) ? "state-directory: " + state : null;
+    }
+}

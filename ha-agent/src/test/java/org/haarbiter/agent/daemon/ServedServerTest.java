@@ -1,0 +1,80 @@
+package org.haarbiter.agent.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.core.Identity;
+import org.haarbiter.agent.engine.Promotion;
+import org.haarbiter.agent.engine.memory.MemoryEngine;
+import org.haarbiter.agent.engine.memory.MemoryFleet;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.settings.Timing;
+import org.haarbiter.words.Endpoint;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ServedServerTest {
+    private static final Duration LIMIT = Duration.ofMinutes(1);
+
+    @Test
+    void theServerOfAnAgentThatStandsStillIsFencedAndGetsAnother(@TempDir Path directory) throws Exception {
+        MemoryFleet fleet = new MemoryFleet();
+        MemoryServer server = fleet.add(new Endpoint("127.0.0.1", 13_306));
+        new MemoryEngine(fleet, server).promote(new Promotion(1, "", 0), () -> true, LIMIT);
+        AgentSettings settings = new AgentSettings(
+                new Identity("members", "a", "here", server.address(), new Endpoint("127.0.0.1", 17_409), true),
+                List.of(new Endpoint("127.0.0.1", 1)),
+                directory,
+                null,
+                null,
+                Timing.Profile.NORMAL.timing(),
+                () -> new MemoryEngine(fleet, server),
+                null);
+        ServiceUnit unit = ServiceUnit.of(
+                Map.of("NOTIFY_SOCKET", directory.resolve("notify").toString()), 1, directory);
+        AtomicBoolean stall = new AtomicBoolean();
+        Semaphore release = new Semaphore(0);
+        // The agent's loop reports its status, so that is where it can be held.
+        ServedServer served = new ServedServer(
+                directory.resolve("a.yaml"),
+                new ServedServer.Version(settings, ""),
+                unit,
+                status -> {
+                    if (stall.getAndSet(false)) {
+                        release.acquireUninterruptibly();
+                    }
+                },
+                true);
+        await(served::up);
+        assertThat(server.write("before", 1_000)).isTrue();
+
+        stall.set(true);
+        await(release::hasQueuedThreads);
+        await(() -> {
+            served.watch(100, 1_000);
+            return !served.up();
+        });
+        MemoryEngine witness = new MemoryEngine(fleet, server);
+        await(() -> !witness.observe(LIMIT).writable());
+
+        release.release();
+        await(served::up);
+        served.want(null);
+        assertThat(served.ended().get()).isTrue();
+    }
+
+    private static void await(BooleanSupplier condition) {
+        long start = System.nanoTime();
+        while (!condition.getAsBoolean()) {
+            assertThat(System.nanoTime() - start).isLessThan(LIMIT.toNanos());
+            LockSupport.parkNanos(5_000_000);
+        }
+    }
+}
