@@ -9,18 +9,20 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                                  [--fault kill|hang|partition|switchover] [--client dns|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
                                  [--nodes N] [--own-dns] [--peer sentinel|script] [--watchers N] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wide] [--json]
-       scripts/bench.sh idle [--engine mysql|mariadb] [--settle SECONDS] [--seconds SECONDS] [--json]
+       scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wide] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
        scripts/bench.sh faults [--rounds N] [--seed S] [--story NAME]... [--engine mysql|mariadb|redis]
                                [--profile fast|normal|wide] | --list
        scripts/bench.sh load [--seconds N] [--profile fast,normal,wide] [--groups 1,4,12] [--engine mysql|mariadb|redis]
                              [--neighbours redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--pause SECONDS] [--work DIRECTORY] [--json]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wide] [--json]
-       scripts/bench.sh fleet [--groups N] [--masters 1|3] [--profile fast|normal|wide] [--seconds N] [--runs N] [--watchers N] [--json]
+       scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
+       scripts/bench.sh storm [--groups N] [--fault join,upgrade,kills,site] [--sentinel] [FLEET OPTION]...
+       scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--picture FILE] [FLEET OPTION]...
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh names [--runs N] [--profile fast|normal|wide] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
-       scripts/bench.sh simulate [--seeds N] [--from N] [--seed N]
+       scripts/bench.sh simulate [--seeds N] [--from N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
@@ -33,7 +35,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              With --watchers N the same is measured again while so many people look at the group
   masters    times N elections (default 10) after the start of the second master and after the death of the leader, and
              counts changes of the leader while all processors are kept busy for 180 s (--load-seconds)
-  idle       prints the processor time and memory of each master and agent of a group at rest
+  idle       prints the processor time and memory of each master and agent of a group at rest. With --shared, one more
+             process is the agent of so many further groups of 3 servers
   faults     plays faults on real groups, each host a network namespace (needs root), clients on both sides of a cut, in an
              order drawn from the seed; prints one line each and judges it by what the clients saw; ends with 1 when
              anything broke, and says where the logs of that round are. --list tells the stories
@@ -45,6 +48,12 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              masters and DNS are real), and prints how long each group was without acknowledged writes
   fleet      runs masters with N groups (default 1,000) of 4 pretended members, whose heartbeats are real, and prints memory and
              processor time of each master, and how long hactl status and hactl group list take
+  storm      starts N such groups at once (default 1,000), lets a master join, upgrades everything, kills a tenth of the primaries within a
+             second, and loses a site with the leader. Prints the outages; ends with 1 after a needless switch or two leases at once.
+             With --sentinel, Redis Sentinel keeps so many groups of real Redis servers instead, and gets the kills
+  growth     measures one master with fleets of several sizes, and prints a table
+             FLEET OPTIONs: --profile fast|normal|wide; --heartbeat-millis N where this machine can't send the profile's;
+             --build CHECKOUT for the masters of another build
   dns        puts dnsperf on the embedded DNS server, BIND, Knot and PowerDNS in turn, each with the same zone (default 4,000 names),
              and prints queries a second, processor time a query, and latency at a fixed rate. With --conformance it sends proper,
              improper and random packets instead, lets a real BIND and a real Knot copy the zone, prints PASS or FAIL a line, and
@@ -54,7 +63,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   member     kills the primary N times (default 5) below the member service (docs/member.md), and prints the outage that its clients saw
              beside that of bare ones; what a binding and a read cost beside a bare insert and select; and the
              latency with few shards and with many at the same time
-  simulate   runs the arbiter's cores through N simulated histories full of faults, and checks the invariants in each
+  simulate   runs the arbiter's cores through N simulated histories full of faults, and checks the invariants in each. With
+             --groups each history is a storm in a fleet of that size, with several leaders in a row and groups that move
   fuzz       gives each of eight readers of the network's bytes N inputs (default 1,500,000) that nobody would send in good faith, and
              prints how many were taken. Ends with 1 at the first that isn't answered or refused in order, and tells it
   beside     runs failover or idle in another checkout (git worktree add CHECKOUT REVISION) and in this one, in turns, ROUNDS times each, and

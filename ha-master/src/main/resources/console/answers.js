@@ -61,7 +61,7 @@ export const picture = () => answer('/v1/status', 1_000);
 export const me = () => answer('/v1/me', 10_000).data;
 
 /** An answer on this page that the master no longer renews; undefined if there is none. Call it after the page's own questions. */
-export const stale = () => [...shown].filter(key => !key.startsWith('/v1/plans')).map(key => kept.get(key)).find(one => one?.data && one.error && one.failures > 1);
+export const stale = () => [...shown].filter(key => !/^\/v1\/(plans|clusters)/.test(key)).map(key => kept.get(key)).find(one => one?.data && one.error && one.failures > 1);
 
 /** After each drawing. */
 export function drawn() {

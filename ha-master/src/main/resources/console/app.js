@@ -111,9 +111,9 @@ const login = () => html`<form class="login" @submit=${logIn}><h1>Log in</h1>
 
 function page() {
   const {data: status, status: code, at: answeredAt} = picture();
-  if (arriving && status) {
+  if (arriving && status && me()) {
     arriving = false;
-    if (status.groups.length === 1 && !place().length) history.replaceState(null, '', groupPath(status.groups[0].name));
+    if (status.groups.length === 1 && !me().clusters?.length && !place().length) history.replaceState(null, '', groupPath(status.groups[0].name));
   }
   const [at = ''] = place();
   const who = me();

@@ -1,10 +1,10 @@
 // @ts-check
 import {html, nothing} from './lit-html.js';
 import {button} from './act.js';
-import {answer, picture} from './answers.js';
+import {answer, me, picture} from './answers.js';
 import {draw, filter, give, old} from './app.js';
 import {links} from './share.js';
-import {STATES, ago, count, course, given, groupLink, groupPath, moment, problems, rank, sitePath, span, stateOf, told, took, waiting} from './words.js';
+import {STATES, ago, count, course, given, groupPath, moment, problems, rank, sitePath, span, stateOf, told, took, waiting} from './words.js';
 
 const ROW = 32;
 const ROWS_IN_SIGHT = 16;
@@ -18,9 +18,33 @@ const HEADS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch'
 /** The worst first, and of these the most important. @param {any} a @param {any} b */
 const byUrgency = (a, b) => rank(a.state) - rank(b.state) || a.priority - b.priority;
 
+/** The other clusters of the fleet, each with its answer. */
+const others = () => (me()?.clusters ?? []).map(name => ({name, asked: answer(`/v1/clusters/${encodeURIComponent(name)}`, 2_000)}));
+
+/** Where a cluster's own console is. @param {any} status */
+const consoleOf = status => `${location.protocol}//${status.masters.find(master => master.name === status.answeredBy)?.admin}`;
+
+/** The groups of another cluster; none while it doesn't answer, since an old picture would pass for the present. */
+const groupsOf = ({name, asked}) => asked.data && asked.failures < 2 ? asked.data.groups.map(group => ({...group, cluster: name, home: consoleOf(asked.data)})) : [];
+
+/** @param {any} group */
+const pathOf = group => `${group.home ?? ''}${groupPath(group.name)}`;
+
+/** @param {any} status @param {any[]} elsewhere */
+const clusters = (status, elsewhere) => elsewhere.length ? html`<section><h2>Clusters</h2><ul class="list clusters">
+  <li><b>${status.cluster}</b> <span>${count(status.groups.length, 'group')}; the other views, the switches below and all acts are this cluster's</span></li>
+  ${elsewhere.map(({name, asked}) => asked.data && asked.failures < 2
+    ? html`<li><a href="${consoleOf(asked.data)}/console/">${name}</a> <span>${count(asked.data.groups.length, 'group')}, leader ${asked.data.leader}</span></li>`
+    : html`<li><b>${name}</b> <span class=${asked.error ? 'state down' : 'soft'}>${asked.error ? 'isn\'t shown' : 'is being asked'}</span></li>`)}</ul></section>` : nothing;
+
+/** The problems of the other clusters, and that one can't be seen. @param {any[]} elsewhere */
+const problemsOf = elsewhere => elsewhere.flatMap(({name, asked}) => asked.failures >= 2
+  ? [`the groups of cluster ${name} are missing here: ${asked.error}`]
+  : asked.data?.problems.map(problem => `cluster ${name}: ${problem}`) ?? []);
+
 /** @param {any} group @param {string} text */
 const matches = (group, text) => text === group.state
-  || `${group.name} ${group.engine} ${group.site} ${group.primary} ${group.primaryAddress} ${group.durability}`.toLowerCase().includes(text.toLowerCase());
+  || `${group.name} ${group.engine} ${group.site} ${group.primary} ${group.primaryAddress} ${group.durability} ${group.cluster ?? ''}`.toLowerCase().includes(text.toLowerCase());
 
 /** Whether it is bad, in one sentence. An old picture speaks of the past. @param {any} status */
 function headline({groups, wallMillis}) {
@@ -61,7 +85,7 @@ function needy(alike) {
   const mark = html`<span class="state ${first.state}">${stateOf(first.state).mark}</span>`;
   const sentence = first.problems[0] ?? stateOf(first.state).one;
   const [site] = first.silentSites ?? [];
-  if (alike.length === 1) return html`<li><a href=${groupPath(first.name)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(sentence)}</li>`;
+  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(sentence)}</li>`;
   return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
     ${told(`${first.name}, for one: ${sentence}`)}</li>`;
 }
@@ -77,11 +101,11 @@ const lastSwitch = one => html`<li>
 /** One cell a group; the sites stand apart. Keyboards and screen readers have the table. @param {any[]} groups */
 const map = groups => [...Map.groupBy(groups, group => group.site)].sort(([a], [b]) => a.localeCompare(b)).map(([site, here]) => html`<section class="site">
   <h3>${site ? html`<a href=${sitePath(site)}>${site}</a>` : 'not adopted'} ${here.length}</h3>
-  <div class="map" aria-hidden="true">${here.map(group => html`<a class=${group.state} href=${groupPath(group.name)} title=${group.name} tabindex="-1" .textContent=${stateOf(group.state).mark}></a>`)}</div></section>`);
+  <div class="map" aria-hidden="true">${here.map(group => html`<a class=${group.state} href=${pathOf(group)} title=${group.name} tabindex="-1" .textContent=${stateOf(group.state).mark}></a>`)}</div></section>`);
 
 /** @param {any} group @param {number} index @param {number} nowMillis */
 const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
-  <span role="cell">${groupLink(group.name)}</span>
+  <span role="cell"><a href=${pathOf(group)}>${group.name}</a>${group.cluster ? html` <span class="soft">${group.cluster}</span>` : nothing}</span>
   <span role="cell" class="state ${group.state}">${stateOf(group.state).mark} ${group.state === 'ok' ? 'well' : group.state}</span>
   ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.healthyMembers}/${group.members}`, span(group.maxLagMillis), group.names,
     group.proved ? ago(group.proved.wallMillis, nowMillis) : 'never'].map(cell => html`<span role="cell">${cell}</span>`)}</div>`;
@@ -109,17 +133,19 @@ export function fleet() {
   const status = picture().data;
   const log = answer('/v1/log?limit=5', 3_000);
   if (!status) return waiting(picture(), 'the fleet');
-  const {groups} = status;
-  if (!groups.length) return html`${headline(status)}${firstAgent}`;
+  const elsewhere = others();
+  const groups = elsewhere.length ? [...status.groups, ...elsewhere.flatMap(groupsOf)] : status.groups;
+  if (!groups.length) return html`${headline(status)}${problems(problemsOf(elsewhere))}${firstAgent}`;
   if (!document.querySelector('.window')) scrolled = 0;
   const text = given('find');
   const switches = log.data?.switches.filter(one => one.from) ?? [];
   const unwell = causes(groups);
   const found = groups.filter(group => matches(group, text)).sort(byUrgency);
   return html`
-    ${headline(status)}
-    <div class="title">${counts(groups, text)}<p class="acts">${links({})}${button(status.pause ? 'resume' : 'pause', {}, status.pause ? 'Resume the fleet' : 'Pause the fleet')}</p></div>
-    ${problems(status.problems)}
+    ${headline({groups, wallMillis: status.wallMillis})}
+    <div class="title">${counts(groups, text)}<p class="acts">${links({})}${button(status.pause ? 'resume' : 'pause', {}, `${status.pause ? 'Resume' : 'Pause'} ${elsewhere.length ? `cluster ${status.cluster}` : 'the fleet'}`)}</p></div>
+    ${problems([...status.problems, ...problemsOf(elsewhere)])}
+    ${clusters(status, elsewhere)}
     <div class="two">
       <section><h2>Needs a person</h2><ul class="list needy">
         ${unwell.slice(0, MOST_NEEDY).map(needy)}

@@ -11,7 +11,7 @@ abstract class ArbiterCommand extends HactlCommand {
             throw new CliException(
                     ExitCode.USAGE, "--output: html (must be table, json or yaml: only hactl report writes HTML)");
         }
-        return needsMasters() ? run(hactl().client()) : runWithoutMasters();
+        return needsMasters() ? run(hactl().clusters()) : runWithoutMasters();
     }
 
     /** Whether the masters are asked at all, with these options. */
@@ -27,6 +27,11 @@ abstract class ArbiterCommand extends HactlCommand {
     /** Whether the command supports {@code -o html}. */
     boolean writesHtml() {
         return false;
+    }
+
+    /** Runs the command in the cluster that it is for. A command that is about several clusters does something else. */
+    int run(Clusters clusters) throws CliException {
+        return run(clusters.client(groupGiven()));
     }
 
     /** Runs the command, and returns the exit code. */

@@ -1,7 +1,6 @@
 package org.haarbiter.cli;
 
 import java.io.PrintWriter;
-import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.admin.Act;
 import org.haarbiter.admin.ExpectedView;
@@ -18,7 +17,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "group",
-        description = "Lists groups, shows one, changes what one or many promise, or forgets one.",
+        description =
+                "Lists groups, shows one, changes what one or many promise, moves one to another cluster, or forgets one.",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
@@ -26,35 +26,36 @@ import picocli.CommandLine.Parameters;
             GroupCommand.Set.class,
             GroupApplyCommand.class,
             GroupEditCommand.class,
+            GroupMoveCommand.class,
             GroupCommand.Forget.class
         })
 final class GroupCommand extends CommandOfCommands {
+    static final List<String> HEADS =
+            List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS");
 
     GroupCommand() {
         super(
-                "which one? hactl group list, hactl group show GROUP, hactl group history GROUP, hactl group set GROUP, hactl group apply -f FILE, hactl group edit GROUP, or"
+                "which one? hactl group list, hactl group show GROUP, hactl group history GROUP, hactl group set GROUP, hactl group apply -f FILE, hactl group edit GROUP, hactl group move GROUP, or"
                         + " hactl group forget GROUP");
     }
 
     static String table(Paint paint, List<GroupSummary> groups) {
-        List<List<String>> rows = new ArrayList<>();
-        for (GroupSummary group : groups) {
-            rows.add(List.of(
-                    group.name(),
-                    Paint.orDash(group.engine()),
-                    group.state(),
-                    Paint.orDash(group.primary()),
-                    Paint.orDash(group.writer().primaryAddress()),
-                    Long.toString(group.epoch()),
-                    group.health().healthyMembers() + "/" + group.health().members(),
-                    Paint.duration(group.health().maxLagMillis()),
-                    group.names()));
-        }
-        return rows.isEmpty()
+        return groups.isEmpty()
                 ? "No groups.\n"
-                : paint.table(
-                        List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS"),
-                        rows);
+                : paint.table(HEADS, groups.stream().map(GroupCommand::row).toList());
+    }
+
+    static List<String> row(GroupSummary group) {
+        return List.of(
+                group.name(),
+                Paint.orDash(group.engine()),
+                group.state(),
+                Paint.orDash(group.primary()),
+                Paint.orDash(group.writer().primaryAddress()),
+                Long.toString(group.epoch()),
+                group.health().healthyMembers() + "/" + group.health().members(),
+                Paint.duration(group.health().maxLagMillis()),
+                group.names());
     }
 
     @Command(name = "list", description = "One line a group.")
@@ -62,6 +63,11 @@ final class GroupCommand extends CommandOfCommands {
         @Override
         int run(AdminClient client) throws CliException {
             return show(client, "/v1/status", StatusView.class, status -> print(status.groups()));
+        }
+
+        @Override
+        int run(Clusters clusters) throws CliException {
+            return clusters.several() ? FleetStatus.show(hactl(), clusters, true) : super.run(clusters);
         }
 
         private void print(List<GroupSummary> groups) {

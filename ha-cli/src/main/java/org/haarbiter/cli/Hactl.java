@@ -117,6 +117,13 @@ public final class Hactl implements Runnable {
     private @Nullable String masters;
 
     @Option(
+            names = "--cluster",
+            scope = ScopeType.INHERIT,
+            paramLabel = "NAME",
+            description = "One of that file's 'clusters'; otherwise $HA_CLUSTER, or the one that has the group.")
+    private @Nullable String cluster;
+
+    @Option(
             names = "--ca",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
@@ -302,10 +309,19 @@ public final class Hactl implements Runnable {
         return new Paint(wouldColor(surroundings) && !forMachines());
     }
 
-    AdminClient client() throws CliException {
-        return new AdminClient(
+    /** All clusters of the settings, whatever {@code --cluster} says. */
+    Clusters clusters() throws CliException {
+        String chosen = cluster != null ? cluster : surroundings.environment().getOrDefault("HA_CLUSTER", "");
+        return new Clusters(
                 MastersSetting.find(new MastersSetting.Options(masters, ca, certificate, key, tokenFile), surroundings),
-                limitMillis());
+                chosen,
+                limitMillis(),
+                surroundings.err());
+    }
+
+    /** The client of the only cluster, or of the chosen one. */
+    AdminClient client() throws CliException {
+        return clusters().client(null);
     }
 
     /** The longest to wait for an answer; 100 to 3,600,000 ms. */

@@ -1,11 +1,13 @@
 package org.haarbiter.cli;
 
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.haarbiter.admin.Act;
 import org.haarbiter.admin.Acts;
 import org.haarbiter.admin.CommandResult;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
@@ -21,6 +23,17 @@ abstract class HactlCommand implements Callable<Integer> {
             throw new IllegalStateException("picocli hasn't set the command up");
         }
         return (Hactl) own.root().userObject();
+    }
+
+    /** The group that the command line names, by a parameter or an option with the label GROUP; null if it names none. */
+    final @Nullable String groupGiven() {
+        for (ArgSpec argument : spec == null ? List.<ArgSpec>of() : spec.args()) {
+            if (argument.paramLabel().equals("GROUP")
+                    && !argument.originalStringValues().isEmpty()) {
+                return argument.originalStringValues().get(0);
+            }
+        }
+        return null;
     }
 
     final PrintWriter out() {

@@ -5,6 +5,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.haarbiter.settings.Section;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.settings.SettingsReader;
@@ -28,6 +31,9 @@ record MastersSetting(
         @Nullable Path key,
         @Nullable Path tokenFile) {
 
+    /** The name of the only cluster where the settings name none. */
+    static final String UNNAMED = "";
+
     /** The values from the command line; each is null if it wasn't given. */
     record Options(
             @Nullable String masters,
@@ -41,31 +47,45 @@ record MastersSetting(
         return new MastersSetting(masters, null, null, null, null);
     }
 
-    static MastersSetting find(Options options, Surroundings surroundings) throws CliException {
-        MastersSetting written = file(surroundings);
-        Map<String, String> environment = surroundings.environment();
-        String variable = environment.get("HA_MASTERS");
-        List<Endpoint> masters;
-        if (options.masters() != null) {
-            masters = parse("--masters", options.masters());
-        } else if (variable != null && !variable.isBlank()) {
-            masters = parse("HA_MASTERS", variable);
-        } else {
-            masters = written.masters();
+    /**
+     * The clusters that a command may be for, by name. That is one without a name, unless the file has {@code clusters} and no
+     * masters are given in another way.
+     */
+    static SortedMap<String, MastersSetting> find(Options options, Surroundings surroundings) throws CliException {
+        SortedMap<String, MastersSetting> written = file(surroundings);
+        String variable = surroundings.environment().get("HA_MASTERS");
+        MastersSetting usual = Objects.requireNonNull(written.get(UNNAMED));
+        if (options.masters() != null || (variable != null && !variable.isBlank())) {
+            List<Endpoint> masters = options.masters() != null
+                    ? parse("--masters", options.masters())
+                    : parse("HA_MASTERS", Objects.requireNonNull(variable));
+            return new TreeMap<>(Map.of(UNNAMED, usual.with(masters, options, surroundings.environment())));
         }
-        if (masters.isEmpty()) {
+        if (usual.masters().isEmpty() && written.size() == 1) {
             throw new CliException(
                     ExitCode.USAGE,
                     "it isn't said where the masters are: give --masters HOST:PORT,... (their admin addresses), set"
                             + " HA_MASTERS, or write 'masters: [\"HOST:PORT\"]' to "
                             + surroundings.settingsFiles().get(0));
         }
+        TreeMap<String, MastersSetting> found = new TreeMap<>();
+        for (Map.Entry<String, MastersSetting> each : written.entrySet()) {
+            MastersSetting setting = each.getValue();
+            if (!setting.masters().isEmpty()) {
+                found.put(each.getKey(), setting.with(setting.masters(), options, surroundings.environment()));
+            }
+        }
+        return found;
+    }
+
+    private MastersSetting with(List<Endpoint> addresses, Options options, Map<String, String> environment)
+            throws CliException {
         MastersSetting setting = new MastersSetting(
-                masters,
-                first(options.ca(), environment.get("HA_CA"), written.ca()),
-                first(options.certificate(), environment.get("HA_CERT"), written.certificate()),
-                first(options.key(), environment.get("HA_KEY"), written.key()),
-                first(options.tokenFile(), environment.get("HA_TOKEN_FILE"), written.tokenFile()));
+                addresses,
+                first(options.ca(), environment.get("HA_CA"), ca),
+                first(options.certificate(), environment.get("HA_CERT"), certificate),
+                first(options.key(), environment.get("HA_KEY"), key),
+                first(options.tokenFile(), environment.get("HA_TOKEN_FILE"), tokenFile));
         if ((setting.certificate() == null) != (setting.key() == null)) {
             throw new CliException(
                     ExitCode.USAGE, "--cert and --key: one of them is missing (must be given both or neither)");
@@ -85,7 +105,7 @@ record MastersSetting(
         return variable != null && !variable.isBlank() ? Path.of(variable) : written;
     }
 
-    private static MastersSetting file(Surroundings surroundings) throws CliException {
+    private static SortedMap<String, MastersSetting> file(Surroundings surroundings) throws CliException {
         for (Path file : surroundings.settingsFiles()) {
             if (Files.exists(file)) {
                 try {
@@ -95,20 +115,31 @@ record MastersSetting(
                 }
             }
         }
-        return plain(List.of());
+        return new TreeMap<>(Map.of(UNNAMED, plain(List.of())));
     }
 
-    static MastersSetting from(Section root) {
+    /** The file's own keys under {@link #UNNAMED}, and its clusters. These take from the former what they don't say. */
+    static SortedMap<String, MastersSetting> from(Section root) {
+        Map<String, Section> clusters = root.sectionMap("clusters");
+        boolean one = !root.has("clusters") || root.has("masters");
+        root.check(!one || clusters.isEmpty(), "masters", "given beside clusters", "must be one of both");
+        MastersSetting usual = read(root, one ? root.endpoints("masters", 1, 15) : List.of(), plain(List.of()));
+        TreeMap<String, MastersSetting> all = new TreeMap<>(Map.of(UNNAMED, usual));
+        clusters.forEach((name, cluster) -> all.put(name, read(cluster, cluster.endpoints("masters", 1, 15), usual)));
+        return all;
+    }
+
+    private static MastersSetting read(Section section, List<Endpoint> masters, MastersSetting usual) {
         return new MastersSetting(
-                root.endpoints("masters", 1, 15),
-                path(root, "ca"),
-                path(root, "certificate"),
-                path(root, "key"),
-                path(root, "token-file"));
+                masters,
+                path(section, "ca", usual.ca()),
+                path(section, "certificate", usual.certificate()),
+                path(section, "key", usual.key()),
+                path(section, "token-file", usual.tokenFile()));
     }
 
-    private static @Nullable Path path(Section root, String key) {
-        return root.has(key) ? root.path(key) : null;
+    private static @Nullable Path path(Section section, String key, @Nullable Path usual) {
+        return section.has(key) ? section.path(key) : usual;
     }
 
     private static List<Endpoint> parse(String from, String text) throws CliException {

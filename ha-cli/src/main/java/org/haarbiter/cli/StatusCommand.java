@@ -24,18 +24,47 @@ final class StatusCommand extends ArbiterCommand {
         return show(client, "/v1/status", StatusView.class, status -> print(hactl(), status));
     }
 
-    static void print(Hactl hactl, StatusView status) {
-        PrintWriter out = hactl.surroundings().out();
-        Paint paint = hactl.paint();
+    @Override
+    int run(Clusters clusters) throws CliException {
+        return clusters.several() ? FleetStatus.show(hactl(), clusters, false) : super.run(clusters);
+    }
+
+    static boolean well(GroupSummary group) {
+        return group.state().equals("ok");
+    }
+
+    /** The cluster's problems, and then its groups'. */
+    static List<String> problems(StatusView status) {
         List<String> problems = new ArrayList<>(status.problems());
         for (GroupSummary group : status.groups()) {
             group.problems().forEach(problem -> problems.add(group.name() + ": " + problem));
         }
+        return problems;
+    }
+
+    static void printProblems(Hactl hactl, List<String> problems) {
         if (!problems.isEmpty()) {
-            out.println(paint.bold("PROBLEMS"));
-            problems.forEach(problem -> out.println("  ! " + paint.problem(problem)));
+            PrintWriter out = hactl.surroundings().out();
+            out.println(hactl.paint().bold("PROBLEMS"));
+            problems.forEach(problem -> out.println("  ! " + hactl.paint().problem(problem)));
             out.println();
         }
+    }
+
+    /** Counts the groups that aren't shown because they are well. */
+    static void printWell(PrintWriter out, int well, boolean all) {
+        if (well > 0) {
+            out.println((all ? "All " : "The other ")
+                    + (well == 1
+                            ? "group is ok (hactl group list shows it)"
+                            : well + " groups are ok (hactl group list shows them)"));
+        }
+    }
+
+    static void print(Hactl hactl, StatusView status) {
+        PrintWriter out = hactl.surroundings().out();
+        Paint paint = hactl.paint();
+        printProblems(hactl, problems(status));
         out.println("Arbiter " + status.cluster() + ": "
                 + (status.leader().isEmpty() ? "no leader" : "leader " + status.leader()) + ", term " + status.term()
                 + ", log index " + status.appliedIndex() + " (answered by " + status.answeredBy() + ")");
@@ -49,18 +78,13 @@ final class StatusCommand extends ArbiterCommand {
         out.println();
         List<GroupSummary> shown = status.groups();
         if (shown.size() > AT_A_GLANCE) {
-            shown = shown.stream().filter(group -> !group.state().equals("ok")).toList();
+            shown = shown.stream().filter(group -> !well(group)).toList();
         }
         int well = status.groups().size() - shown.size();
         if (!shown.isEmpty() || well == 0) {
             out.print(GroupCommand.table(paint, shown));
         }
-        if (well > 0) {
-            out.println((shown.isEmpty() ? "All " : "The other ")
-                    + (well == 1
-                            ? "group is ok (hactl group list shows it)"
-                            : well + " groups are ok (hactl group list shows them)"));
-        }
+        printWell(out, well, shown.isEmpty());
         status.groups().forEach(group -> printScheduled(out, group.name(), group.scheduled()));
     }
 

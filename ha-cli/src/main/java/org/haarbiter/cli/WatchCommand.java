@@ -38,7 +38,24 @@ final class WatchCommand extends ArbiterCommand {
     private int count;
 
     @Override
+    int run(Clusters clusters) throws CliException {
+        return clusters.several() && group == null
+                ? watch(() -> FleetStatus.show(hactl(), clusters, false))
+                : super.run(clusters);
+    }
+
+    @Override
     int run(AdminClient client) throws CliException {
+        return watch(() -> picture(client));
+    }
+
+    /** Prints one picture, and returns its exit code. */
+    @FunctionalInterface
+    private interface Picture {
+        int print() throws CliException;
+    }
+
+    private int watch(Picture next) throws CliException {
         if (!(everySeconds >= 0.1 && everySeconds <= 3_600)) {
             throw new CliException(ExitCode.USAGE, "--every: " + everySeconds + " (must be 0.1 to 3600 seconds)");
         }
@@ -50,7 +67,8 @@ final class WatchCommand extends ArbiterCommand {
             if (picture > 0) {
                 ActCommand.pause((long) (everySeconds * 1_000), "nothing is watched any more");
             }
-            code = picture(client, picture == 0);
+            printHead(picture == 0);
+            code = next.print();
             out().flush();
             if (out().checkError()) {
                 return code; // whoever read it has gone
@@ -59,7 +77,7 @@ final class WatchCommand extends ArbiterCommand {
         return code;
     }
 
-    private int picture(AdminClient client, boolean first) throws CliException {
+    private void printHead(boolean first) {
         if (!hactl().forMachines()) {
             boolean terminal = hactl().surroundings().terminal();
             out().print(terminal ? CLEARED : first ? "" : "\n");
@@ -67,6 +85,9 @@ final class WatchCommand extends ArbiterCommand {
                     + everySeconds + " s" + (terminal ? "; Ctrl-C ends it" : ""));
             out().println();
         }
+    }
+
+    private int picture(AdminClient client) throws CliException {
         String wanted = group;
         try {
             return wanted == null

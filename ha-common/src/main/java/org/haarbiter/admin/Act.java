@@ -173,6 +173,29 @@ public sealed interface Act {
     /** Forget a group that is gone for good, or expect it no more. */
     record ForgetGroup(String group, String by, String reason) implements OfAdmin {}
 
+    /**
+     * The first step of a group's move to this cluster: neither adopt it nor answer its agents.
+     *
+     * @param from the cluster that has it
+     * @param epoch its epoch there
+     */
+    record ReserveGroup(String group, String from, long epoch, String by, String reason) implements OfAdmin {}
+
+    /**
+     * The second step of a group's move, in the cluster that has it: give it up, and leave its DNS names as they are.
+     *
+     * @param to the cluster that is to take it over
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record ReleaseGroup(String group, String to, long onEpoch, String by, String reason) implements OfAdmin {}
+
+    /**
+     * The last step of a group's move to this cluster. The sender vouches that the other cluster has released it.
+     *
+     * @param anyway go on even if the group can't be adopted at once
+     */
+    record TakeOverGroup(String group, boolean anyway, String by, String reason) implements OfAdmin {}
+
     /** Forget a replica that is gone for good. */
     record RemoveMember(String group, String member, String by, String reason) implements OfAdmin {}
 

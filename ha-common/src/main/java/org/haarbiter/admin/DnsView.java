@@ -40,4 +40,9 @@ public record DnsView(String zone, String kept, List<GroupNames> groups, List<Re
             values = List.copyOf(values);
         }
     }
+
+    /** True if other masters could keep names in the same zone: there is none, or it is on servers that take updates. */
+    public boolean shareable() {
+        return kept.isEmpty() || kept.startsWith("rfc2136 ") || kept.startsWith("powerdns-api ");
+    }
 }

@@ -52,6 +52,7 @@ public record GroupView(
      * The protection of the group's writes.
      *
      * @param durability {@code lossless}, {@code bounded} with its limits, or {@code available}; empty while the group isn't adopted
+     * @param positionKind how its positions compare, as {@link ExpectedGroup} has it; empty while it isn't adopted
      * @param unit the unit in which positions are counted: {@code transactions} or {@code bytes}; empty while nothing is known
      * @param acknowledgement what the group's writes need of replicas, as a sentence; empty while the group isn't adopted
      * @param acknowledgers how many acknowledgements each commit is known to have waited for
@@ -62,6 +63,7 @@ public record GroupView(
      */
     public record Promise(
             String durability,
+            String positionKind,
             String unit,
             String acknowledgement,
             int acknowledgers,
@@ -78,12 +80,14 @@ public record GroupView(
     /**
      * The operators' orders and settings.
      *
+     * @param keptBy the other cluster to which these masters leave the group; empty for none
      * @param expected an operator's announcement of the group before adoption; null if there is none, or the group is adopted
      * @param pause the pause of this group or of the fleet; null if there is none
      * @param settings the settings that operators made, or the defaults; null while the group isn't adopted
      * @param scheduled the planned switch that is to come; null for none
      */
     public record Orders(
+            String keptBy,
             @Nullable ExpectedView expected,
             @Nullable PauseView pause,
             @Nullable GroupSettings settings,

@@ -1,6 +1,7 @@
 package org.haarbiter.admin;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -13,6 +14,7 @@ import java.util.TreeMap;
  * @param session true if the caller is known by the console's cookie
  * @param address the console's address for links, without a path; empty if the settings have none
  * @param links the addresses of other tools by their titles, with {@code {group}}, {@code {member}} or {@code {site}} in them
+ * @param clusters the other clusters whose status is at {@code /v1/clusters/NAME}
  */
 public record MeView(
         String name,
@@ -20,10 +22,12 @@ public record MeView(
         SortedMap<String, String> needs,
         boolean session,
         String address,
-        SortedMap<String, String> links) {
+        SortedMap<String, String> links,
+        List<String> clusters) {
     /** Copies the maps. */
     public MeView {
         needs = Collections.unmodifiableSortedMap(new TreeMap<>(needs));
         links = Collections.unmodifiableSortedMap(new TreeMap<>(links));
+        clusters = List.copyOf(clusters);
     }
 }

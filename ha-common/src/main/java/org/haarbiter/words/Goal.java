@@ -120,4 +120,12 @@ public record Goal(
                 && reason.equals(other.reason)
                 && Objects.equals(others, other.others);
     }
+
+    /**
+     * True unless this goal is of a leader before the one whose goal an agent has. Within one cluster a newer epoch never comes with an
+     * older term. It does when the group has moved to another cluster, which counts its own terms.
+     */
+    public boolean supersedes(long acceptedTerm, long acceptedEpoch) {
+        return term >= acceptedTerm || epoch > acceptedEpoch;
+    }
 }

@@ -18,13 +18,18 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.net.FreeEndpoint;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.time.Ticker;
+import org.haarbiter.wire.LinkFrame;
+import org.haarbiter.wire.LinkReader;
 import org.haarbiter.wire.LinkWriter;
 import org.haarbiter.wire.WireLimits;
+import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Heartbeat;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -426,6 +431,46 @@ class LinkTest {
             if (frame.equals(last)) {
                 return frames;
             }
+        }
+    }
+
+    @Test
+    void whatDiffersOnlyInItsFiguresIsSentBrieflyAndArrivesWhole() throws Exception {
+        Heartbeat first = heartbeat(1, "all is well");
+        Heartbeat second = new Heartbeat(
+                first.session(),
+                2,
+                1,
+                first.sighting().withFigures(first.sighting().received(), "", 7, 8, 9, 10));
+        LinkFrame brief = Objects.requireNonNull(LinkWriter.brief(second, first));
+        assertThat(brief.getSerializedSize())
+                .isLessThan(LinkWriter.frame(second).getSerializedSize() / 2);
+        assertThat(LinkWriter.brief(heartbeat(2, "all is not well"), first)).isNull();
+        assertThat(LinkWriter.brief(answer(2, "stop"), answer(1, "go on"))).isNull();
+        assertThat(new LinkReader().heartbeat(brief.getBrief()))
+                .as("without its basis")
+                .isNull();
+
+        List<Heartbeat> beats = List.of(
+                first,
+                second,
+                heartbeat(3, "all is not well"),
+                heartbeat(4, "all is not well"),
+                heartbeat(5, "all is well"));
+        List<Answer> answers = List.of(
+                answer(1, "go on"), answer(2, "go on"), answer(3, "stop"), answer(4, "stop"), answer(5, "go on"));
+        try (LinkServer server = server(PATIENT);
+                LinkClient client = client()) {
+            for (int i = 0; i < beats.size(); i++) {
+                int count = i + 1;
+                client.send(beats.get(i));
+                await("the heartbeat is heard", () -> master.heartbeats.size() == count);
+                connection().send(answers.get(i));
+                await("the answer is heard", () -> agent.answers.size() == count);
+            }
+            assertThat(master.heartbeats).containsExactlyElementsOf(beats);
+            assertThat(agent.answers).containsExactlyElementsOf(answers);
+            assertThat(server.connections()).isEqualTo(1);
         }
     }
 }

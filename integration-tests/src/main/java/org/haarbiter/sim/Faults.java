@@ -55,6 +55,49 @@ final class Faults {
         }
     }
 
+    /** A site is lost while groups move and others have faults of their own, and leader after leader dies in the middle of it. */
+    void storm(long end) {
+        int endMillis = (int) (end / 1_000_000);
+        later(3_000, 4_000, () -> {
+            String site = chance.percent(70) ? "s1" : "s2";
+            world.timeline.note("storm: site " + site + " is lost");
+            if (chance.percent(70)) {
+                cutSite(site, chance.percent(30));
+            } else {
+                forEachServer(server -> {
+                    if (site.equals(world.sites.get(server.name))) {
+                        kill(server);
+                    }
+                });
+            }
+            for (int i = 1 + chance.below(4); i > 0; i--) {
+                later(1_500 * i, 1_500 * i + 500, () -> {
+                    SimMaster leader = world.leader();
+                    if (leader != null) {
+                        world.count("storm-leader-killed");
+                        killMaster(leader, chance.millis(100, 600));
+                    }
+                });
+            }
+        });
+        for (int i = 0; i <= world.groups.size() / 10; i++) {
+            SimGroup struck = group();
+            later(2_500, endMillis, () -> kill(server(struck)));
+            SimGroup moved = group();
+            later(2_000, endMillis, () -> move(moved));
+        }
+    }
+
+    private void move(SimGroup group) {
+        world.command(new Command.ReleaseGroup(group.name, "other", "person", "it moves"));
+        later(20, 200, () -> {
+            if (world.truth.newest().elsewhere(group.name) != null) {
+                world.takeOver(group);
+                later(20, 1_500, () -> world.takeOver(group));
+            }
+        });
+    }
+
     private SimGroup group() {
         return world.groups.get(chance.below(world.groups.size()));
     }

@@ -5,12 +5,14 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Runs seeds from the command line: {@code --seeds N [--from S]}, or {@code --seed S [--verbose]}. */
+/** Runs seeds from the command line: {@code --seeds N [--from S]}, or {@code --seed S [--verbose]}. {@code --groups N} plays storms. */
 public final class Simulate {
     private static final int TOLD_IN_FULL = 5;
 
     /** The number of seeds between two progress reports of a long run. */
     private static final int PROGRESS = 5_000;
+
+    private static final int MOST_GROUPS = 5_000;
 
     private Simulate() {}
 
@@ -18,6 +20,7 @@ public final class Simulate {
     public static void main(String[] arguments) throws InterruptedException {
         long from = 1;
         long seeds = 2_000;
+        int groups = 0;
         boolean one = false;
         boolean verbose = false;
         for (int i = 0; i < arguments.length; i++) {
@@ -28,6 +31,7 @@ public final class Simulate {
                 long value = Long.parseLong(arguments[++i]);
                 switch (option) {
                     case "--seeds" -> seeds = value;
+                    case "--groups" -> groups = (int) Math.min(value, MOST_GROUPS + 1);
                     case "--from" -> from = value;
                     case "--seed" -> {
                         from = value;
@@ -40,21 +44,24 @@ public final class Simulate {
                 usage(option);
             }
         }
+        if (groups > MOST_GROUPS) {
+            usage("--groups above " + MOST_GROUPS);
+        }
         if (one) {
-            Simulation.Result result = Simulation.run(from, verbose);
-            report(result, System.out);
+            Simulation.Result result = Simulation.run(from, groups, verbose);
+            report(result, groups, System.out);
             System.exit(result.invariant() == null ? 0 : 1);
         }
-        System.exit(many(from, seeds, System.out) ? 0 : 1);
+        System.exit(many(from, seeds, groups, System.out) ? 0 : 1);
     }
 
     private static void usage(String option) {
-        System.err.println("'" + option + "' isn't understood (--seeds N, --from N, --seed N, --verbose)");
+        System.err.println("'" + option + "' isn't understood (--seeds N, --from N, --seed N, --groups N, --verbose)");
         System.exit(2);
     }
 
     /** Runs many seeds on all cores; true where all of them held. */
-    static boolean many(long from, long seeds, PrintStream out) throws InterruptedException {
+    static boolean many(long from, long seeds, int groups, PrintStream out) throws InterruptedException {
         long began = System.nanoTime();
         AtomicLong next = new AtomicLong(from);
         AtomicInteger failures = new AtomicInteger();
@@ -65,12 +72,12 @@ public final class Simulate {
                     () -> {
                         long seed = next.getAndIncrement();
                         while (seed < from + seeds) {
-                            Simulation.Result result = Simulation.run(seed);
+                            Simulation.Result result = Simulation.run(seed, groups, false);
                             synchronized (counts) {
                                 result.counts().forEach((name, count) -> counts.merge(name, count, Long::sum));
                                 if (result.invariant() != null) {
                                     if (failures.incrementAndGet() <= TOLD_IN_FULL) {
-                                        report(result, out);
+                                        report(result, groups, out);
                                     } else {
                                         out.println("---- seed " + seed + " failed: " + result.invariant());
                                     }
@@ -96,7 +103,7 @@ public final class Simulate {
         return failures.get() == 0;
     }
 
-    private static void report(Simulation.Result result, PrintStream out) {
+    private static void report(Simulation.Result result, int groups, PrintStream out) {
         if (result.invariant() == null) {
             result.recent().forEach(out::println);
             out.println("seed " + result.seed() + " holds");
@@ -104,6 +111,7 @@ public final class Simulate {
         }
         out.println("---- seed " + result.seed() + " failed: " + result.sentence());
         result.recent().forEach(out::println);
-        out.println("again: scripts/bench.sh simulate --seed " + result.seed() + " --verbose");
+        out.println("again: scripts/bench.sh simulate --seed " + result.seed()
+                + (groups > 0 ? " --groups " + groups : "") + " --verbose");
     }
 }

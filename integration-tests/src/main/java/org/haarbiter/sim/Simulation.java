@@ -43,10 +43,11 @@ public final class Simulation {
 
     /** Runs one seed. */
     public static Result run(long seed) {
-        return run(seed, false);
+        return run(seed, 0, false);
     }
 
-    static Result run(long seed, boolean everything) {
+    /** With {@code fleet} groups the story is a storm, and groups move; with 0 the seed draws the number and the faults. */
+    static Result run(long seed, int fleet, boolean everything) {
         Chance chance = new Chance(seed);
         boolean mysql = chance.percent(65);
         Chance engine = chance.split("engine");
@@ -56,7 +57,7 @@ public final class Simulation {
         boolean lossless = policy.durability() == Durability.LOSSLESS;
         int members = 2 + chance.below(4);
         Chance mass = chance.split("mass");
-        int groups = mass.percent(8) ? 2 + mass.below(4) : 1;
+        int groups = fleet > 0 ? fleet : mass.percent(8) ? 2 + mass.below(4) : 1;
         int open = chance.percent(60) ? -1 : lossless ? chance.below(2) : 0;
         World world = new World(
                 new World.Shape(
@@ -77,7 +78,7 @@ public final class Simulation {
         String invariant = null;
         String sentence = "";
         try {
-            play(world, chance);
+            play(world, chance, fleet > 0);
         } catch (Truth.Violation e) {
             invariant = e.invariant;
             sentence = String.valueOf(e.getMessage());
@@ -130,11 +131,14 @@ public final class Simulation {
                         Drills.KILL);
     }
 
-    private static void play(World world, Chance chance) {
+    private static void play(World world, Chance chance, boolean storm) {
         Faults faults = new Faults(world, chance.split("faults"));
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
         faults.untidy(chance.split("untidy"), safety);
+        if (storm) {
+            faults.storm(safety);
+        }
         world.start();
         while (world.timeline.step(safety)) {
             // Each event checks the invariants it could break.
@@ -246,6 +250,9 @@ public final class Simulation {
                         ? List.<String>of()
                         : committed.maintenance().orders().fenced().keySet()) {
                     world.command(new Command.Unfence(group.name, member, "person", "all is well"));
+                }
+                if (world.truth.newest().elsewhere(group.name) != null) {
+                    world.takeOver(group);
                 }
                 if (committed != null) {
                     rebuild(world, group, committed);

@@ -118,7 +118,9 @@ final class Truth {
         int known = indexes.isEmpty() ? 0 : indexes.get(indexes.size() - 1);
         if (index <= known) {
             int at = java.util.Collections.binarySearch(indexes, index);
-            if (at < 0 || !states.get(at).equals(after)) {
+            // Comparing thousands of groups at each entry would take most of the run.
+            boolean whole = !world.large() || index % 100 == 0;
+            if (at < 0 || (whole && !states.get(at).equals(after))) {
                 throw violated("9 nothing is skipped", by.name + " has another state at index " + index);
             }
             return;

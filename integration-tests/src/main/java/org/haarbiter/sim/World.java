@@ -3,6 +3,7 @@ package org.haarbiter.sim;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.Blocking;
 import org.haarbiter.master.core.hearing.Hooks;
@@ -21,6 +22,7 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromiseEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.words.Answer;
+import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
@@ -71,7 +73,7 @@ final class World {
         this.chance = chance;
         this.timeline = new Timeline(everything);
         this.network = new SimNetwork(timeline, chance.split("network"));
-        boolean many = shape.groups() > 1;
+        boolean many = shape.groups() > 1 && !large();
         this.limits = new Limits(
                 500,
                 1_000,
@@ -116,6 +118,26 @@ final class World {
         }
     }
 
+    /** True for a fleet that has the usual limits of storms. Its clients write less often, or it couldn't be played. */
+    boolean large() {
+        return shape.groups() > 10;
+    }
+
+    /** Takes a released group over. These masters play the other cluster too: they know nothing of the group but its agents' reports. */
+    void takeOver(SimGroup group) {
+        if (truth.newest().expectedGroup(group.name) != null) {
+            command(new Command.TakeOverGroup(group.name, true, "person", "it moves"));
+            return;
+        }
+        TreeSet<Endpoint> addresses = new TreeSet<>();
+        group.servers.forEach(server -> addresses.add(server.address));
+        command(new Command.ExpectGroup(
+                group.kind.toString(),
+                group.kind,
+                addresses,
+                new Command.ChangePolicy(group.name, null, null, null, null, null, null, "person", "it moves")));
+    }
+
     void start() {
         masters.forEach(SimMaster::start);
         for (SimGroup group : groups) {
@@ -134,7 +156,7 @@ final class World {
     }
 
     private void clients(SimServer server, Chance own) {
-        timeline.after(own.millis(5, 25), () -> {
+        timeline.after(large() ? own.millis(50, 250) : own.millis(5, 25), () -> {
             server.write();
             clients(server, own);
         });

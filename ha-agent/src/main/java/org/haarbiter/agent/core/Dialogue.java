@@ -68,7 +68,7 @@ final class Dialogue {
         Goal wish = answer.goal();
         return answer.session() == session
                 && answer.sequence() >= processSequence
-                && wish.term() >= term
+                && wish.supersedes(term, present == null ? Long.MAX_VALUE : present.epoch())
                 && (wish.term() > term || answer.sequence() >= answeredSequence)
                 && (present == null || wish.epoch() >= present.epoch());
     }

@@ -49,6 +49,8 @@ final class SourceTrials implements AutoCloseable {
     /** The newest term of a leader that has answered. Written by the thread that hears answers. */
     private long term;
 
+    private long epoch = Long.MAX_VALUE;
+
     /** The trials, by member. Only the trials' thread uses the map. */
     private final Map<String, Trial> trials = new HashMap<>();
 
@@ -73,7 +75,8 @@ final class SourceTrials implements AutoCloseable {
 
     /** Takes a leader's goal, which names the members to try. One thread at a time. */
     void told(Goal goal) {
-        if (goal.term() >= term) {
+        if (goal.supersedes(term, epoch)) {
+            epoch = goal.epoch();
             term = goal.term();
             wanted = goal.others();
         }

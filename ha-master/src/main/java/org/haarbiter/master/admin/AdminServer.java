@@ -71,7 +71,7 @@ public final class AdminServer implements AutoCloseable {
     /** The header that tells a page the version of the console that this master serves. */
     private static final String CONSOLE_HEADER = "X-HA-Console";
 
-    private static final String STATUS = "/v1/status";
+    static final String STATUS = "/v1/status";
     static final String COMMANDS = "/v1/commands";
     private static final String PLANS = "/v1/plans";
     private static final int BODY_LIMIT_BYTES = 16 * 1024;
@@ -116,6 +116,7 @@ public final class AdminServer implements AutoCloseable {
             Map.entry("GET /v1/report?since=MILLIS&group=NAME&site=NAME", "how available groups were"),
             Map.entry("GET /v1/masters", "the masters"),
             Map.entry("GET /v1/masters/NAME", "the masters, as that master sees them"),
+            Map.entry("GET /v1/clusters/NAME", "the status of another cluster of console.clusters"),
             Map.entry("GET /v1/me", "who asks, and the role"),
             Map.entry("POST /v1/plans", "the answer that an act would get now; nothing is done"),
             Map.entry("GET /console/", "the console, for browsers"),
@@ -145,6 +146,7 @@ public final class AdminServer implements AutoCloseable {
     private final ConsoleFiles console = new ConsoleFiles();
     private final ConsoleSettings consoleSettings;
     private final Relay relay;
+    private final OtherClusters others;
 
     /** The newest status that was sent, and its bytes. Guarded by this. */
     private Map.@Nullable Entry<StatusView, Packed> picture;
@@ -174,6 +176,7 @@ public final class AdminServer implements AutoCloseable {
         this.access = access;
         this.consoleSettings = consoleSettings;
         this.relay = new Relay(tls);
+        this.others = new OtherClusters(consoleSettings.clusters(), tls);
         this.port = new HttpPort(
                 "admin", address, tls, THREADS, request -> handle(request).with(CONSOLE_HEADER, console.version()));
     }
@@ -273,7 +276,8 @@ public final class AdminServer implements AutoCloseable {
                                 .contains(parts.get(1));
             case 3 ->
                 parts.get(0).equals("v1")
-                        && List.of("groups", "endpoints", "sites", "masters").contains(parts.get(1));
+                        && List.of("groups", "endpoints", "sites", "masters", "clusters")
+                                .contains(parts.get(1));
             case 4 ->
                 parts.get(0).equals("v1")
                         && parts.get(1).equals("groups")
@@ -314,6 +318,10 @@ public final class AdminServer implements AutoCloseable {
                             caller(request),
                             !request.headers().contains(HttpHeaderNames.AUTHORIZATION)
                                     && authorization(request) != null));
+        }
+        if (parts.get(1).equals("clusters")) {
+            checkKnown(query, List.of());
+            return others.status(parts.get(2));
         }
         boolean local = flag(query);
         if (parts.get(1).equals("log")) {
@@ -474,7 +482,8 @@ public final class AdminServer implements AutoCloseable {
                 needs,
                 session,
                 consoleSettings.address(),
-                consoleSettings.links());
+                consoleSettings.links(),
+                List.copyOf(consoleSettings.clusters().keySet()));
     }
 
     /** All callers get the same picture for up to a second: it is written and packed once. */

@@ -1,11 +1,13 @@
 package org.haarbiter.master.admin;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.settings.Section;
+import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,10 +16,12 @@ import org.jspecify.annotations.Nullable;
  * @param enabled false if the master serves no console
  * @param address the address under which people open the console, without a path; empty for each master's own
  * @param links the addresses of other tools by their titles, with {@code {group}}, {@code {member}} or {@code {site}} in them
+ * @param clusters the other clusters whose groups the first page shows too: the admin addresses of their masters, by name
  */
-public record ConsoleSettings(boolean enabled, String address, SortedMap<String, String> links) {
+public record ConsoleSettings(
+        boolean enabled, String address, SortedMap<String, String> links, SortedMap<String, List<Endpoint>> clusters) {
     /** A console without links. */
-    public static final ConsoleSettings USUAL = new ConsoleSettings(true, "", new TreeMap<>());
+    public static final ConsoleSettings USUAL = new ConsoleSettings(true, "", new TreeMap<>(), new TreeMap<>());
 
     private static final Pattern ADDRESS =
             Pattern.compile("https?://(?:[A-Za-z0-9]+(?:[.-]+[A-Za-z0-9]+)*|\\[[0-9A-Fa-f:]+\\])(?::\\d{1,5})?");
@@ -28,6 +32,7 @@ public record ConsoleSettings(boolean enabled, String address, SortedMap<String,
     /** Copies the links. */
     public ConsoleSettings {
         links = Collections.unmodifiableSortedMap(new TreeMap<>(links));
+        clusters = Collections.unmodifiableSortedMap(new TreeMap<>(clusters));
     }
 
     /** Reads the section, and notes each mistake there. */
@@ -38,11 +43,15 @@ public record ConsoleSettings(boolean enabled, String address, SortedMap<String,
                 "links",
                 "'" + link + "' for " + title,
                 "must begin with http:// or https://, and may have {group}, {member} and {site} in it"));
+        TreeMap<String, List<Endpoint>> clusters = new TreeMap<>();
+        section.sectionMap("clusters")
+                .forEach((name, cluster) -> clusters.put(name, cluster.endpoints("masters", 1, 15)));
         return new ConsoleSettings(
                 section.flag("enabled", true),
                 section.string(
                         "address", "", ADDRESS, "an address without a path, such as https://arbiter.db.example:7301"),
-                links);
+                links,
+                clusters);
     }
 
     /** The host of the {@link #address}, in small letters; null if there is none. */

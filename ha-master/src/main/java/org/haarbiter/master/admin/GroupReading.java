@@ -196,6 +196,7 @@ final class GroupReading {
                 group == null ? "" : group.primary(),
                 new GroupView.Promise(
                         group == null ? "" : group.policy().words(group.positionKind()),
+                        group == null ? "" : Views.word(group.positionKind()),
                         unit(),
                         group == null ? "" : group.positionKind().acknowledgement(group.acknowledgers()),
                         group == null ? 0 : group.acknowledgers(),
@@ -203,6 +204,9 @@ final class GroupReading {
                         group == null ? List.of() : List.copyOf(group.peers()),
                         group == null ? "" : agentLost(group)),
                 new GroupView.Orders(
+                        view.around().elsewhere() == null
+                                ? ""
+                                : view.around().elsewhere().keptBy(),
                         expected(),
                         Views.pause(pause(), whatIsPaused()),
                         group == null ? null : settings(group),

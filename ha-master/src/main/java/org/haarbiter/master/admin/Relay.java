@@ -150,17 +150,14 @@ final class Relay {
         String path = request.uri().getRawPath() + (query == null ? "" : "?" + query);
         HttpURLConnection connection = null;
         try {
-            connection = (HttpURLConnection) URI.create((tls == null ? "http://" : "https://") + master + path)
-                    .toURL()
-                    .openConnection();
-            if (tls != null && connection instanceof HttpsURLConnection encrypted) {
-                encrypted.setSSLSocketFactory(tls.clientContext().getSocketFactory());
+            connection = open(tls, master, path);
+            if (tls != null) {
                 connection.setRequestProperty(
                         FOR, caller.role().word() + (caller.name() == null ? "" : " " + caller.name()));
             }
-            connection.setConnectTimeout(CONNECT_MILLIS);
+
             connection.setReadTimeout(acts ? COMMAND_MILLIS : LIMIT_MILLIS);
-            connection.setInstanceFollowRedirects(false);
+
             if (Packed.accepted(request)) {
                 connection.setRequestProperty("Accept-Encoding", "gzip");
             }
@@ -185,21 +182,9 @@ final class Relay {
                 }
             }
             int status = connection.getResponseCode();
-            InputStream body = status < 400 ? connection.getInputStream() : connection.getErrorStream();
-            String type = connection.getContentType();
             // Who looks was let in here: only a leader of a version that doesn't know these questions refuses.
             boolean refusedByMistake = !acts && (status == 401 || status == 403);
-            Reply reply = new Reply(
-                    status == 307 || refusedByMistake ? Kind.NO_LEADER.status() : status,
-                    type == null ? "application/json" : type,
-                    "");
-            String encoding = connection.getContentEncoding();
-            reply = encoding == null ? reply : reply.with(HttpHeaderNames.CONTENT_ENCODING, encoding);
-            return new Reply(
-                    reply.status(),
-                    reply.contentType(),
-                    body == null ? ByteString.EMPTY : ByteString.copyFrom(body.readNBytes(MOST_BYTES)),
-                    reply.with(HttpHeaderNames.VIA, "ha-master").headers());
+            return reply(connection, status == 307 || refusedByMistake ? Kind.NO_LEADER.status() : status);
         } catch (IOException e) {
             throw new AdminException(
                     acts ? Kind.TIMEOUT : Kind.NO_LEADER,
@@ -211,5 +196,35 @@ final class Relay {
                 connection.disconnect();
             }
         }
+    }
+
+    /** A connection to a master's API that isn't made yet. It presents this master's certificate. */
+    static HttpURLConnection open(@Nullable Tls tls, Endpoint master, String path) throws IOException {
+        HttpURLConnection connection =
+                (HttpURLConnection) URI.create((tls == null ? "http://" : "https://") + master + path)
+                        .toURL()
+                        .openConnection();
+        if (tls != null && connection instanceof HttpsURLConnection encrypted) {
+            encrypted.setSSLSocketFactory(tls.clientContext().getSocketFactory());
+        }
+        connection.setConnectTimeout(CONNECT_MILLIS);
+        connection.setReadTimeout(LIMIT_MILLIS);
+        connection.setInstanceFollowRedirects(false);
+        return connection;
+    }
+
+    /** The other master's answer as it came, to be passed on with this status. */
+    static Reply reply(HttpURLConnection connection, int status) throws IOException {
+        InputStream body =
+                connection.getResponseCode() < 400 ? connection.getInputStream() : connection.getErrorStream();
+        // Whatever the other says: a browser must not take it for a page of this master's.
+        Reply reply = new Reply(status, "application/json; charset=utf-8", "").with(HttpHeaderNames.VIA, "ha-master");
+        String encoding = connection.getContentEncoding();
+        reply = encoding == null ? reply : reply.with(HttpHeaderNames.CONTENT_ENCODING, encoding);
+        return new Reply(
+                status,
+                reply.contentType(),
+                body == null ? ByteString.EMPTY : ByteString.copyFrom(body.readNBytes(MOST_BYTES)),
+                reply.headers());
     }
 }

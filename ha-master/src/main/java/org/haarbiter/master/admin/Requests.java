@@ -98,6 +98,15 @@ public final class Requests {
             return expectGroup(a);
         } else if (act instanceof Act.ForgetGroup a) {
             return new Command.ForgetGroup(a.group(), by, reason);
+        } else if (act instanceof Act.ReserveGroup a) {
+            check("group", Section.groupProblem(a.group()));
+            check("from", nameProblem(a.from()));
+            return new Command.ReserveGroup(a.group(), a.from(), a.epoch(), by, reason);
+        } else if (act instanceof Act.ReleaseGroup a) {
+            check("to", nameProblem(a.to()));
+            return onEpoch(a.onEpoch(), new Command.ReleaseGroup(a.group(), a.to(), by, reason));
+        } else if (act instanceof Act.TakeOverGroup a) {
+            return new Command.TakeOverGroup(a.group(), a.anyway(), by, reason);
         } else if (act instanceof Act.RemoveMember a) {
             return new Command.RemoveMember(a.group(), a.member(), by, reason);
         } else if (act instanceof Act.SetClass a) {

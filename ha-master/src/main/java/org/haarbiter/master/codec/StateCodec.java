@@ -70,6 +70,12 @@ public final class StateCodec {
         SortedMap<String, FormerGroup> formerGroups();
     }
 
+    /** Omits the cluster that keeps a former group if none does, since older masters don't know the field. */
+    interface WithKeeper {
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        String keptBy();
+    }
+
     /** Omits an epoch of 0, since older masters don't know the field. The entry that forgets an expected group keeps its old form. */
     interface WithEpoch {
         @JsonInclude(JsonInclude.Include.NON_DEFAULT)
@@ -157,6 +163,7 @@ public final class StateCodec {
     private static final String FORMER_ENDPOINTS = "formerEndpoints";
     private static final String FORMER_GROUPS = "formerGroups";
     private static final String GROUP_FORGOTTEN = "group-forgotten";
+    private static final String KEPT_BY = "keptBy";
     private static final String EPOCH = "epoch";
     private static final String REBUILD_STARTED = "rebuild-started";
     private static final String STRANGER = "stranger";
@@ -185,6 +192,7 @@ public final class StateCodec {
                 .addMixIn(ClusterState.class, WithFormerGroups.class)
                 .addMixIn(MemberEntries.GroupForgotten.class, WithEpoch.class)
                 .addMixIn(MemberEntries.RebuildStarted.class, WithStranger.class)
+                .addMixIn(FormerGroup.class, WithKeeper.class)
                 .addMixIn(Policy.class, WithDrills.class)
                 .build();
         registerEntries(Entry.class);
@@ -278,6 +286,11 @@ public final class StateCodec {
         if (root instanceof ObjectNode snapshot && !snapshot.has(SITES)) {
             // Written before anything could be said of a site.
             snapshot.putObject(SITES);
+        }
+        for (JsonNode former : root.path(FORMER_GROUPS)) {
+            if (former instanceof ObjectNode written && !written.has(KEPT_BY)) {
+                written.put(KEPT_BY, "");
+            }
         }
         endless(root.path("fleetPause"));
         for (JsonNode group : root.path("groups")) {

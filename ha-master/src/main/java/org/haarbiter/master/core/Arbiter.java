@@ -440,7 +440,9 @@ public final class Arbiter {
     /** The whole goal of a member; null if nothing was heard of the member, or its goal can't be determined yet. */
     public @Nullable Goal goal(String group, String member) {
         GroupMemory memory = memories.get(group);
-        return memory == null ? null : faults.alone(group, () -> memory.goal(member, term()));
+        return memory == null || state.elsewhere(group) != null
+                ? null
+                : faults.alone(group, () -> memory.goal(member, term()));
     }
 
     /** As {@link #goal}, for a member whose group has been quiet since the member got its last goal. */
@@ -470,6 +472,7 @@ public final class Arbiter {
                 new Around(
                         state.expectedGroup(name),
                         group == null ? TakenNames.groupProblem(state, name) : null,
+                        group == null ? state.elsewhere(name) : null,
                         state.fleetPause(),
                         state.sites()),
                 new Moves(

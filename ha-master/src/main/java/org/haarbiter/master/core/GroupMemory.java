@@ -438,7 +438,9 @@ final class GroupMemory {
     Goal goal(String member, long term) {
         Heard last = heardOf(member);
         // One that is being taken off may have come back meanwhile: it must not follow, and acknowledge.
-        return last == null || takesOff(member) ? null : Goals.of(group(), last, heard(), history(), term, limits);
+        return last == null || takesOff(member) || waitsForPrimary(member)
+                ? null
+                : Goals.of(group(), last, heard(), history(), term, limits);
     }
 
     /** See {@link Goals#again}. */
@@ -447,5 +449,20 @@ final class GroupMemory {
         Group adopted = group();
         Heard primary = adopted == null ? null : heardOf(adopted.primary());
         return adopted == null || primary == null ? null : Goals.again(last, adopted, primary);
+    }
+
+    /**
+     * True if the primary of a group that has just moved here still has the other cluster's goal. It may be asking its peers for a lease.
+     * One that knew the new epoch first would refuse, and the primary would be fenced for nothing.
+     */
+    private boolean waitsForPrimary(String member) {
+        Group group = adopted;
+        Heard primary = group == null || !group.justAdopted() || group.primary().equals(member)
+                ? null
+                : heardOf(group.primary());
+        return group != null
+                && primary != null
+                && primary.sighting().openEpoch() > 0
+                && Math.max(primary.sighting().openEpoch(), primary.sighting().acceptedEpoch()) < group.epoch();
     }
 }

@@ -201,6 +201,7 @@ class StateCodecTest {
                         13),
                 new MemberEntries.GroupForgotten("g", 3, "me", "its hosts are gone", 14),
                 new NameEntries.GroupNamesGone(new TreeMap<>(Map.of("g", 4L)), 15),
+                new MemberEntries.KeeperChanged("far", "east", 4, false, "me", "it comes soon", 15),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",

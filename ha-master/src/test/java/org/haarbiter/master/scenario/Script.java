@@ -173,6 +173,8 @@ final class Script {
                     "resume",
                     "policy",
                     "ack",
+                    "release",
+                    "take-over",
                     "forget" -> command(line);
             case "expect" -> judge(leading(line), expect(line));
             case "schedule" ->
@@ -527,7 +529,7 @@ final class Script {
         if (words.size() != (named ? 1 : 0) && !(mayName && words.size() == 1)) {
             throw line.wrong(
                     "must be promote MEMBER [--accept-data-loss], switchover [MEMBER], failover [MEMBER] [--accept-data-loss], demote MEMBER, rebuild MEMBER, remove MEMBER, policy DURABILITY,"
-                            + " forget, ack, pause [fleet] [for MILLIS] or resume [fleet]");
+                            + " forget, release, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
         }
         Command command = switch (line.verb()) {
             case "promote" -> new Command.Promote(group, words.get(0), accept, "ann", reason);
@@ -550,6 +552,8 @@ final class Script {
                         reason);
             case "pause" -> new Command.Pause(group, "ann", reason, forMillis);
             case "forget" -> new Command.ForgetGroup(group, "ann", reason);
+            case "release" -> new Command.ReleaseGroup(group, "east", "ann", reason);
+            case "take-over" -> new Command.TakeOverGroup(group, false, "ann", reason);
             case "ack" -> new Command.Acknowledge(group, "ann", reason);
             default -> new Command.Resume(group, "ann", reason);
         };

@@ -296,6 +296,30 @@ public sealed interface Command {
         }
     }
 
+    /** Leave a group to the cluster that has it at this epoch, until it is taken over. */
+    record ReserveGroup(String group, String from, long epoch, String by, String reason) implements OfView {
+        @Override
+        public Outcome judge(View view) {
+            return MoveCommands.reserve(view, this);
+        }
+    }
+
+    /** Give a group up, for another cluster to take over. */
+    record ReleaseGroup(String group, String to, String by, String reason) implements OfGroup {
+        @Override
+        public Outcome judge(View view, Group adopted) {
+            return MoveCommands.release(view, adopted, this);
+        }
+    }
+
+    /** Let a reserved group be adopted; with {@code anyway} even if that can't happen at once. */
+    record TakeOverGroup(String group, boolean anyway, String by, String reason) implements OfView {
+        @Override
+        public Outcome judge(View view) {
+            return MoveCommands.takeOver(view, this);
+        }
+    }
+
     /** Forget a replica that is gone for good. */
     record RemoveMember(String group, String member, String by, String reason) implements OfGroup {
         @Override

@@ -55,14 +55,16 @@ public final class Commands {
             return Outcome.refused("a reason is needed (--reason)");
         }
         String group = command.group();
-        if (!group.isEmpty() && !groups.contains(group) && !(command instanceof Command.ExpectGroup)) {
+        if (!group.isEmpty()
+                && !groups.contains(group)
+                && !(command instanceof Command.ExpectGroup || command instanceof Command.ReserveGroup)) {
             return Outcome.refused("no group '" + group + "' (known: " + String.join(", ", groups) + ")");
         }
         String taken = null;
         if (command instanceof Command.SetClass set) {
             taken = TakenNames.classProblem(state, set.name(), group);
             taken = taken == null ? TakenNames.takenProblem(state, set.name()) : taken;
-        } else if (command instanceof Command.ExpectGroup) {
+        } else if (command instanceof Command.ExpectGroup || command instanceof Command.ReserveGroup) {
             taken = TakenNames.groupProblem(state, group);
         }
         return taken == null ? null : Outcome.refused(taken);
@@ -259,6 +261,9 @@ public final class Commands {
                             new MemberEntries.GroupForgotten(
                                     name, group.epoch(), command.by(), command.reason(), view.wallMillis()),
                             "group '" + name + "' is forgotten, and its names leave the DNS");
+        }
+        if (view.around().elsewhere() != null) {
+            return MoveCommands.forget(view, command);
         }
         return view.around().expected() == null
                 ? Outcome.refused(

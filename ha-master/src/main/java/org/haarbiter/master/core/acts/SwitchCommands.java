@@ -176,6 +176,10 @@ final class SwitchCommands {
     }
 
     private static Outcome adopt(View view, Command.Promote command, Heard target) {
+        String elsewhere = Adoption.keptElsewhere(view);
+        if (elsewhere != null) {
+            return Outcome.refused(elsewhere);
+        }
         Endpoint source = target.sighting().source();
         boolean sourceHeard = source == null
                 || view.heard().values().stream()

@@ -2,6 +2,7 @@ package org.haarbiter.master.core.hearing;
 
 import java.util.SortedMap;
 import org.haarbiter.master.core.state.Expected;
+import org.haarbiter.master.core.state.FormerGroup;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Site;
 import org.jspecify.annotations.Nullable;
@@ -11,11 +12,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param expected an operator's announcement of the group; null if there is none, or the group is adopted
  * @param taken the reason why no group of databases may have this name; null if a group may have it
+ * @param elsewhere the group's record if another cluster keeps it; otherwise null
  * @param fleetPause the pause of the whole fleet; null if there is none
  * @param sites the data centres for which operators have given orders, by name
  */
 public record Around(
         @Nullable Expected expected,
         @Nullable String taken,
+        @Nullable FormerGroup elsewhere,
         @Nullable Pause fleetPause,
         SortedMap<String, Site> sites) {}

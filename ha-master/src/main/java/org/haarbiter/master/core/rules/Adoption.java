@@ -12,6 +12,7 @@ import org.haarbiter.master.core.rules.Verdict.Act;
 import org.haarbiter.master.core.rules.Verdict.Hold;
 import org.haarbiter.master.core.rules.Verdict.Pass;
 import org.haarbiter.master.core.state.Expected;
+import org.haarbiter.master.core.state.FormerGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Lineage;
 import org.haarbiter.master.core.state.Member;
@@ -36,10 +37,28 @@ public final class Adoption {
         if (view.group() != null) {
             return new Pass("the group is adopted");
         }
-        return view.around().taken() != null ? new Hold(view.around().taken()) : byTopology(view);
+        String elsewhere = keptElsewhere(view);
+        return elsewhere != null ? new Hold(elsewhere) : ifFree(view);
     }
 
-    private static Verdict byTopology(View view) {
+    /** Why the group isn't adopted whatever its agents report, as a sentence; null unless another cluster keeps it. */
+    public static @Nullable String keptElsewhere(View view) {
+        FormerGroup former = view.around().elsewhere();
+        return former == null
+                ? null
+                : "not adopted: cluster " + former.keptBy() + " keeps it ("
+                        + (view.around().expected() == null
+                                ? "take these masters out of its agents' settings"
+                                : "hactl group move " + view.name()
+                                        + " --to CLUSTER --reason ... goes on with its move")
+                        + ")";
+    }
+
+    /** The verdict on a group that isn't adopted, if no other cluster kept it. */
+    public static Verdict ifFree(View view) {
+        if (view.around().taken() != null) {
+            return new Hold(view.around().taken());
+        }
         List<Heard> members = List.copyOf(view.heard().values());
         if (!view.said().speechless().isEmpty()) {
             return new Hold(speechless(view));

@@ -224,15 +224,34 @@ public record ClusterState(
         former.put(
                 group.name(),
                 new FormerGroup(
-                        group.epoch() + 1, new TreeSet<>(group.names().classes().keySet()), false));
+                        group.epoch() + 1, new TreeSet<>(group.names().classes().keySet()), false, ""));
         return withFormerGroups(left, former, Evacuation.without(sites, group.name()), event.index(), appended(event));
+    }
+
+    /** The state in which another cluster keeps the group, or none does where empty. The group's names stay in the DNS as they are. */
+    ClusterState withKeeper(String name, String cluster, long epoch, AuditEvent event) {
+        FormerGroup before = formerGroups.get(name);
+        FormerGroup former = new FormerGroup(
+                Math.max(epoch + 1, before == null ? 0 : before.epoch()), new TreeSet<>(), true, cluster);
+        return withFormerGroups(
+                lasting(groups).minus(name),
+                lasting(formerGroups).plus(name, former),
+                Evacuation.without(sites, name),
+                event.index(),
+                appended(event));
+    }
+
+    /** The group's record if another cluster keeps it; otherwise null. */
+    public @Nullable FormerGroup elsewhere(String name) {
+        FormerGroup former = formerGroups.get(name);
+        return former == null || former.keptBy().isEmpty() ? null : former;
     }
 
     /** The state once no DNS server shows the names of these forgotten groups any more. */
     ClusterState withNamesGone(Iterable<String> names, AuditEvent event) {
         TreeMap<String, FormerGroup> former = new TreeMap<>(formerGroups);
-        names.forEach(
-                name -> former.computeIfPresent(name, (n, was) -> new FormerGroup(was.epoch(), new TreeSet<>(), true)));
+        names.forEach(name -> former.computeIfPresent(
+                name, (n, was) -> new FormerGroup(was.epoch(), new TreeSet<>(), true, was.keptBy())));
         return withFormerGroups(groups, former, sites, event.index(), appended(event));
     }
 

@@ -5,14 +5,16 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * An adopted group that was forgotten on an operator's order. Agents' disks and DNS servers may still know its epochs, so a later
+ * A group that was forgotten on an operator's order, or that another cluster keeps. Agents' disks and DNS servers may still know its epochs, so a later
  * group of the same name goes on from there. Immutable.
  *
  * @param epoch the epoch at which the group was forgotten: newer than all that the group had
  * @param classes the names of its traffic classes, which are to go from the DNS with the group's own names
  * @param namesGone whether all of its names have left every DNS server
+ * @param keptBy the other cluster whose masters keep the group; empty if none does. These masters then neither adopt it nor answer
+ *     its agents, and its names aren't theirs
  */
-public record FormerGroup(long epoch, SortedSet<String> classes, boolean namesGone) {
+public record FormerGroup(long epoch, SortedSet<String> classes, boolean namesGone, String keptBy) {
     /** Copies the names. */
     public FormerGroup {
         classes = Collections.unmodifiableSortedSet(new TreeSet<>(classes));

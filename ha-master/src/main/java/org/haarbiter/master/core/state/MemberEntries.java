@@ -176,6 +176,40 @@ public final class MemberEntries {
         }
     }
 
+    /**
+     * Another cluster keeps the group from now on, or does so no more.
+     *
+     * @param cluster that cluster's name; empty if these masters may adopt the group again
+     * @param epoch the newest epoch that the group is known to have had. A later adoption goes on above it
+     * @param released true if the group was adopted here, at that epoch
+     */
+    @Entry.Kind("keeper-changed")
+    public record KeeperChanged(
+            String group, String cluster, long epoch, boolean released, String by, String reason, long wallMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            if (released ? steady(state, group, epoch) == null : state.group(group) != null) {
+                return state;
+            }
+            String what = cluster.isEmpty()
+                    ? "no other cluster keeps it any more"
+                    : (released ? "released to cluster " : "left to cluster ") + cluster;
+            return state.withKeeper(
+                    group,
+                    cluster,
+                    epoch,
+                    event(
+                            index,
+                            this,
+                            released ? epoch : 0,
+                            "keeper-changed",
+                            by,
+                            what + ": " + reason,
+                            details("cluster", cluster)));
+        }
+    }
+
     /** A new member, or a member that was away, follows the primary from now on and may acknowledge. */
     @Entry.Kind("member-joined")
     public record MemberJoined(String group, long epoch, Member member, String evidence, long wallMillis)

@@ -21,7 +21,7 @@ public record Site(@Nullable Pause pause, @Nullable Evacuation evacuation) {
     /** True if both have the same pause, and an evacuation at the same stage. */
     boolean orderedAs(Site other) {
         return Objects.equals(pause, other.pause)
-                && (evacuation == null || other.evacuation == null
+                && ((evacuation == null || other.evacuation == null)
                         ? evacuation == null && other.evacuation == null
                         : evacuation.stage() == other.evacuation.stage());
     }
