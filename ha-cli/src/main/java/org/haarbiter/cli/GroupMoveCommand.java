@@ -112,32 +112,57 @@ final class GroupMoveCommand extends ActCommand {
                         .result(),
                 "cluster " + to);
         awaitAdoptable(target);
-        mustBe(judge(source, release).result(), "cluster " + from);
+        List<ClassChange> classes = settings.classes() == null ? List.of() : settings.classes();
+        CommandResult released;
         try {
-            int code = run(target);
-            for (ClassChange each : settings.classes() == null ? List.<ClassChange>of() : settings.classes()) {
-                mustBe(
-                        judge(target, new Act.SetClass(group, each, user(), why()))
-                                .result(),
-                        "traffic class " + each.name());
+            released = judge(source, release).result();
+            if (released.accepted()) {
+                run(target);
             }
-            say("Now take the masters of " + from + " out of its agents' settings, and reload the agents: "
-                    + agentPorts(source));
-            return code;
         } catch (CliException e) {
             throw new CliException(
                     ExitCode.INCOMPLETE,
-                    e.getMessage() + "; cluster " + from + " has released the group, and nobody fails it over until "
-                            + to + " has adopted it (hactl why " + group + " --cluster " + to + "; " + AGAIN + ")");
+                    e.getMessage() + "; cluster " + from
+                            + " may have released the group, and then nobody fails it over until " + to
+                            + " has adopted it (" + AGAIN
+                            + (classes.isEmpty() ? "" : "; then set its traffic classes anew: " + source.write(classes))
+                            + ")");
         }
+        mustBe(released, "cluster " + from);
+        say("Now take the masters of " + from + " out of its agents' settings, and reload the agents: "
+                + agentPorts(source));
+        return setClasses(target, classes);
+    }
+
+    /** Sets each class, whatever becomes of the others. Nobody keeps the DNS name of one that fails. */
+    private int setClasses(AdminClient target, List<ClassChange> classes) throws CliException {
+        int code = ExitCode.OK;
+        for (ClassChange each : classes) {
+            try {
+                mustBe(
+                        judge(target, new Act.SetClass(group, each, user(), why()))
+                                .result(),
+                        "cluster " + to);
+            } catch (CliException e) {
+                hactl().surroundings()
+                        .err()
+                        .println(
+                                "hactl: the group has moved without this traffic class, whose DNS name follows no switch any more: "
+                                        + target.write(each) + ": " + e.getMessage());
+                code = ExitCode.INCOMPLETE;
+            }
+        }
+        return code;
     }
 
     /** Lets the new cluster take the released group over, and waits until it is well there. */
     @Override
     int run(AdminClient target) throws CliException {
-        send(target, new Act.TakeOverGroup(group, true, user(), why()));
+        if (!view(target).orders().keptBy().isEmpty()) {
+            send(target, new Act.TakeOverGroup(group, true, user(), why()));
+        }
         long end = deadline();
-        GroupView view = target.read(target.get(path()), GroupView.class);
+        GroupView view = view(target);
         while (view.epoch() == 0 || !view.phase().equals("steady")) {
             if (System.nanoTime() - end > 0) {
                 throw new CliException(
@@ -146,7 +171,7 @@ final class GroupMoveCommand extends ActCommand {
                                 + String.join("; ", view.problems()));
             }
             pause(POLL_MILLIS, "the move goes on");
-            view = target.read(target.get(path()), GroupView.class);
+            view = view(target);
         }
         say("Cluster " + to + " keeps group " + group + ": primary " + view.primary() + ", epoch " + view.epoch()
                 + ".");
@@ -155,8 +180,7 @@ final class GroupMoveCommand extends ActCommand {
 
     /** Returns once the new cluster would adopt the group at once. Until then the old one keeps it. */
     private void awaitAdoptable(AdminClient target) throws CliException {
-        ExpectedView expected =
-                target.read(target.get(path()), GroupView.class).orders().expected();
+        ExpectedView expected = view(target).orders().expected();
         if (expected != null && !expected.awaited().isEmpty()) {
             throw new CliException(
                     ExitCode.INCOMPLETE,
@@ -176,18 +200,18 @@ final class GroupMoveCommand extends ActCommand {
 
     /** The names must stay the same and go on being kept, so both clusters must update one zone on other servers. */
     private void checkDns(String from, DnsView old, DnsView next) throws CliException {
-        boolean own = !old.shareable() || !next.shareable();
-        if (own || !old.zone().equalsIgnoreCase(next.zone())) {
+        if (!old.sharedWith(next)) {
             throw new CliException(
                     ExitCode.REFUSED,
                     "refused: clients would lose the group's DNS names: " + words(from, old) + ", and "
                             + words(to, next)
-                            + " (must be one zone with the provider rfc2136 or powerdns-api, or none)");
+                            + " (must be the same, with the provider rfc2136 or powerdns-api, or no zone)");
         }
     }
 
     private static String words(String cluster, DnsView dns) {
-        return cluster + (dns.zone().isEmpty() ? " has no zone" : " has zone " + dns.zone() + " (" + dns.kept() + ")");
+        return cluster
+                + (dns.zone().isEmpty() ? " has no zone" : " has " + dns.kept() + " with names " + dns.templates());
     }
 
     private static DnsView dns(AdminClient client) throws CliException {
@@ -220,5 +244,9 @@ final class GroupMoveCommand extends ActCommand {
 
     private String path() {
         return "/v1/groups/" + segment(group);
+    }
+
+    private GroupView view(AdminClient client) throws CliException {
+        return client.read(client.get(path()), GroupView.class);
     }
 }

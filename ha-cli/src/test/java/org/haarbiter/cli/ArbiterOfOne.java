@@ -361,7 +361,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                                 "unreachable",
                                 "connection refused")),
                 new MastersView.Dates(0, 0),
-                new MasterFacts.Zone("db.test", "a test", new TreeMap<>(), names::get),
+                new MasterFacts.Zone("db.test", "a test", List.of(), new TreeMap<>(), names::get),
                 group -> null,
                 problems,
                 List.of());

@@ -7,12 +7,15 @@ import java.util.List;
  *
  * @param zone the zone; empty where the masters keep none
  * @param kept what keeps the zone, and where, as text for people; empty where there is no zone
+ * @param templates the forms of a group's write name and read name, such as <code>{group}-rw</code>; empty where there is no zone
  * @param groups the DNS names of each group, sorted by group name; only one group's if one was asked for
  * @param records the records that operators have put into the zone; empty where one group was asked for
  */
-public record DnsView(String zone, String kept, List<GroupNames> groups, List<Records> records) {
+public record DnsView(
+        String zone, String kept, List<String> templates, List<GroupNames> groups, List<Records> records) {
     /** Copies the lists. */
     public DnsView {
+        templates = List.copyOf(templates);
         groups = List.copyOf(groups);
         records = List.copyOf(records);
     }
@@ -41,8 +44,10 @@ public record DnsView(String zone, String kept, List<GroupNames> groups, List<Re
         }
     }
 
-    /** True if other masters could keep names in the same zone: there is none, or it is on servers that take updates. */
-    public boolean shareable() {
-        return kept.isEmpty() || kept.startsWith("rfc2136 ") || kept.startsWith("powerdns-api ");
+    /** True if the other masters would go on keeping these masters' names: both update the same server in the same way, or have no zone. */
+    public boolean sharedWith(DnsView other) {
+        return (kept.isEmpty() || kept.startsWith("rfc2136 ") || kept.startsWith("powerdns-api "))
+                && kept.equalsIgnoreCase(other.kept)
+                && templates.equals(other.templates);
     }
 }

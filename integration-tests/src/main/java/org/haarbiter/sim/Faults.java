@@ -1,6 +1,7 @@
 package org.haarbiter.sim;
 
 import java.util.List;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.rules.Outcome;
@@ -91,7 +92,7 @@ final class Faults {
     private void move(SimGroup group) {
         world.command(new Command.ReleaseGroup(group.name, "other", "person", "it moves"));
         later(20, 200, () -> {
-            if (world.truth.newest().elsewhere(group.name) != null) {
+            if (world.truth.newest().keptElsewhere(group.name)) {
                 world.takeOver(group);
                 later(20, 1_500, () -> world.takeOver(group));
             }
@@ -777,7 +778,22 @@ final class Faults {
     void cutSite(String site, boolean resets) {
         world.count("fault-site-cut");
         world.timeline.note("site " + site + " is cut off" + (resets ? ", with resets" : ""));
-        world.sites.forEach((host, its) -> world.sites.forEach((other, itsSite) -> {
+        if (!world.large()) {
+            part(world.sites, site, resets);
+            return;
+        }
+        // Servers of different groups never talk, and there are millions of such pairs.
+        TreeMap<String, String> others = new TreeMap<>(world.sites);
+        forEachServer(server -> others.remove(server.name));
+        for (SimGroup group : world.groups) {
+            TreeMap<String, String> hosts = new TreeMap<>(others);
+            group.servers.forEach(server -> hosts.put(server.name, world.sites.get(server.name)));
+            part(hosts, site, resets);
+        }
+    }
+
+    private void part(TreeMap<String, String> sites, String site, boolean resets) {
+        sites.forEach((host, its) -> sites.forEach((other, itsSite) -> {
             if (its.equals(site) && !itsSite.equals(site)) {
                 world.network.cut(host, other, resets);
                 world.network.cut(other, host, resets);

@@ -251,7 +251,7 @@ public final class Simulation {
                         : committed.maintenance().orders().fenced().keySet()) {
                     world.command(new Command.Unfence(group.name, member, "person", "all is well"));
                 }
-                if (world.truth.newest().elsewhere(group.name) != null) {
+                if (world.truth.newest().keptElsewhere(group.name)) {
                     world.takeOver(group);
                 }
                 if (committed != null) {

@@ -35,6 +35,7 @@ public final class ArbiterApi {
     private static final long CALM_NANOS = 2_000_000_000L;
     private static final long CALM_LIMIT_NANOS = 30_000_000_000L;
     private static final int TIMEOUT_MILLIS = 2_000;
+    private static final int COMMAND_MILLIS = 12_000;
     private static final long PAUSE_NANOS = 50_000_000;
 
     /**
@@ -243,6 +244,8 @@ public final class ArbiterApi {
     private @Nullable CommandResult post(Endpoint master, Act act) throws IOException {
         HttpURLConnection connection = open(master, "/v1/commands");
         try {
+            // A master that joins copies the whole state first.
+            connection.setReadTimeout(COMMAND_MILLIS);
             connection.setRequestMethod("POST");
             connection.setRequestProperty(AdminServer.COMMAND_HEADER, "1");
             connection.setDoOutput(true);

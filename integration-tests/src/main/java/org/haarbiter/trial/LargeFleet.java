@@ -26,7 +26,6 @@ import org.haarbiter.admin.StatusView;
 import org.haarbiter.lab.DnsQuestion;
 import org.haarbiter.lab.Host;
 import org.haarbiter.lab.ServerProcess;
-import org.haarbiter.process.Niceness;
 import org.haarbiter.settings.SettingsReader;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.words.Endpoint;
@@ -42,9 +41,6 @@ final class LargeFleet implements AutoCloseable {
 
     private static final long POLL_MILLIS = 5;
 
-    /** What the launchers give masters and agents. */
-    private static final int NICENESS = -10;
-
     /** The options of every bench with such a fleet. */
     static final class Options {
         @Option(
@@ -56,7 +52,8 @@ final class LargeFleet implements AutoCloseable {
         @Option(
                 names = "--heartbeat-millis",
                 paramLabel = "N",
-                description = "instead of the profile's, where this machine can't send so many heartbeats")
+                description =
+                        "instead of the profile's, where this machine can't send so many heartbeats; silence and lease grow to fit")
         int heartbeatMillis;
 
         @Option(
@@ -67,8 +64,14 @@ final class LargeFleet implements AutoCloseable {
         Path build;
 
         private String settings() {
-            return "timing: {profile: " + profile.name().toLowerCase(Locale.ROOT)
-                    + (heartbeatMillis > 0 ? ", heartbeat-millis: " + heartbeatMillis : "") + "}\n";
+            Timing usual = profile.timing();
+            String slower = ", heartbeat-millis: %d, silence-millis: %d, lease-millis: %d"
+                    .formatted(
+                            heartbeatMillis,
+                            Math.max(usual.silenceMillis(), 3 * heartbeatMillis),
+                            Math.max(usual.leaseMillis(), 5 * heartbeatMillis));
+            return "timing: {profile: " + profile.name().toLowerCase(Locale.ROOT) + (heartbeatMillis > 0 ? slower : "")
+                    + "}\n";
         }
     }
 
@@ -92,7 +95,7 @@ final class LargeFleet implements AutoCloseable {
     /** Starts the masters, and returns once one of them leads. The members don't start yet. */
     LargeFleet(int groups, int masterCount, Options options) throws IOException, InterruptedException {
         this.groups = groups;
-        keepUpWithMasters();
+
         this.work = Arena.passingWorkDirectory("ha-arbiter-fleet-");
         this.timing = SettingsReader.file(Files.writeString(work.resolve("timing.yaml"), options.settings()))
                 .read(root -> Timing.read(root.section("timing")));
@@ -108,21 +111,15 @@ final class LargeFleet implements AutoCloseable {
         await("a master leads", () -> api.status() != null);
     }
 
-    /** Agents run at the masters' priority. Members that ran behind them would fall silent whenever the masters are busy. */
-    private static void keepUpWithMasters() {
-        try {
-            Niceness.set(ProcessHandle.current().pid(), NICENESS);
-        } catch (IOException e) {
-            System.err.println("members and masters run at the usual priority: " + e.getMessage());
-        }
-    }
-
     /** Starts all members at once, and gives the seconds until every group is adopted, well, and named in the DNS. */
     double start() throws IOException, InterruptedException {
         long began = System.nanoTime();
         members.start();
         awaitWell();
-        return (System.nanoTime() - began) / 1e9;
+        double seconds = (System.nanoTime() - began) / 1e9;
+        // The first question loads the client's classes, which mustn't count as an outage.
+        addresses(0);
+        return seconds;
     }
 
     void awaitWell() throws IOException, InterruptedException {
@@ -264,7 +261,7 @@ final class LargeFleet implements AutoCloseable {
     Map<Integer, Outage> outages(
             Map<Integer, CompletableFuture<PretendedMember.Opened>> struck, IntToLongFunction struckNanos)
             throws IOException, InterruptedException {
-        Endpoint dns = new Endpoint(LoopbackMasters.host(1), LoopbackMasters.DNS);
+
         Map<Integer, Outage> outages = new TreeMap<>();
         long end = System.nanoTime() + LIMIT.toNanos();
         while (outages.size() < struck.size()) {
@@ -279,9 +276,7 @@ final class LargeFleet implements AutoCloseable {
                     continue;
                 }
                 PretendedMember.Opened opened = each.getValue().join();
-                String name = PretendedMember.name(group) + "-rw." + LoopbackMasters.ZONE;
-                if (DnsQuestion.ask(dns, name, "A")
-                        .equals(List.of(opened.address().host()))) {
+                if (addresses(group).equals(List.of(opened.address().host()))) {
                     long fault = struckNanos.applyAsLong(group);
                     outages.put(group, new Outage((opened.nanos() - fault) / 1e6, (System.nanoTime() - fault) / 1e6));
                 }
@@ -295,5 +290,13 @@ final class LargeFleet implements AutoCloseable {
         members.close();
         processes.values().forEach(ServerProcess::kill9);
         masters.close();
+    }
+
+    /** Where m1's DNS server sends a group's writers. */
+    private static List<String> addresses(int group) throws IOException {
+        return DnsQuestion.ask(
+                new Endpoint(LoopbackMasters.host(1), LoopbackMasters.DNS),
+                PretendedMember.name(group) + "-rw." + LoopbackMasters.ZONE,
+                "A");
     }
 }

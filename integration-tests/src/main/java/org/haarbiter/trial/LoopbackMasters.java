@@ -82,7 +82,13 @@ final class LoopbackMasters implements AutoCloseable {
         ServerProcess process = new ServerProcess(
                 "m" + number,
                 Host.here(),
-                List.of(checkout.resolve("scripts/ha-master").toString(), "--config", file.toString()),
+                // At their usual priority they would starve the members, and everything else on a small machine.
+                List.of(
+                        "env",
+                        "HA_ARBITER_NICENESS=0",
+                        checkout.resolve("scripts/ha-master").toString(),
+                        "--config",
+                        file.toString()),
                 directory.resolve("log"));
         processes.add(process);
         process.start();

@@ -59,6 +59,13 @@ public final class StormBench implements Callable<Integer> {
     List<Storm> storms = List.of(Storm.JOIN, Storm.UPGRADE, Storm.KILLS, Storm.SITE);
 
     @Option(
+            names = "--masters",
+            paramLabel = "1|3",
+            description =
+                    "1 is for kills alone, and leaves the leader more of a small machine (default: ${DEFAULT-VALUE})")
+    private int masters = 3;
+
+    @Option(
             names = "--sentinel",
             description = "instead, Redis Sentinel keeps so many groups of real Redis servers, and gets the kills")
     private boolean sentinel;
@@ -82,16 +89,21 @@ public final class StormBench implements Callable<Integer> {
                     "--groups: " + groups + " (must be 40 to 1500); --fault: " + storms + " (site must be the last)");
             return CommandLine.ExitCode.USAGE;
         }
+        if (masters != 3 && !(masters == 1 && storms.equals(List.of(Storm.KILLS)))) {
+            System.err.println("--masters: " + masters + " (must be 3, or 1 with --fault kills)");
+            return CommandLine.ExitCode.USAGE;
+        }
         if (sentinel) {
             SentinelStorm.play(groups, options.profile.timing().silenceMillis());
             return 0;
         }
-        try (LargeFleet fleet = new LargeFleet(groups, 3, options)) {
+        try (LargeFleet fleet = new LargeFleet(groups, masters, options)) {
             System.out.printf(
                     Locale.ROOT,
-                    "%d groups of %d members start at once, with 3 masters and a heartbeat each %d ms: all are well after %.1f s%n",
+                    "%d groups of %d members start at once, with %d master(s) and a heartbeat each %d ms: all are well after %.1f s%n",
                     groups,
                     PretendedFleet.MEMBERS,
+                    masters,
                     fleet.timing.heartbeatMillis(),
                     fleet.start());
             long needless = 0;
@@ -154,17 +166,18 @@ public final class StormBench implements Callable<Integer> {
         fleet.master(LOST_MASTER).freeze();
         Map<Integer, LargeFleet.Outage> outages = fleet.outages(fleet.members.lose(LOST_SITE), any -> lost);
         System.out.println("a site is lost with the leader and " + there.size() + " primaries");
-        print("  all write again            ", there, outages);
-        print("  the important ones do      ", important, outages);
+        print("all", there, outages);
+        print("the important", important, outages);
         return there.size();
     }
 
     private static void print(String label, List<Integer> of, Map<Integer, LargeFleet.Outage> outages) {
-        Spread.of(of.stream()
-                        .mapToDouble(group ->
-                                Objects.requireNonNull(outages.get(group)).named())
-                        .toArray())
-                .print(label);
+        List<LargeFleet.Outage> theirs =
+                of.stream().map(outages::get).map(Objects::requireNonNull).toList();
+        Spread.of(theirs.stream().mapToDouble(LargeFleet.Outage::open).toArray())
+                .print("  %-14s open ".formatted(label));
+        Spread.of(theirs.stream().mapToDouble(LargeFleet.Outage::named).toArray())
+                .print("  %-14s named".formatted(label));
     }
 
     private int kill(LargeFleet fleet) throws IOException, InterruptedException {
@@ -193,7 +206,7 @@ public final class StormBench implements Callable<Integer> {
         Map<Integer, LargeFleet.Outage> outages =
                 fleet.outages(struck, group -> Objects.requireNonNull(killedNanos.get(group)));
         System.out.println(victims.size() + " primaries are killed within a second");
-        print("  each writes again          ", victims, outages);
+        print("each", victims, outages);
         victims.forEach(fleet.members::revive);
         fleet.awaitWell();
         // The primaries go home, so that a lost site finds the fleet as it began.

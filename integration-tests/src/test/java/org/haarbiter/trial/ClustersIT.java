@@ -65,6 +65,14 @@ class ClustersIT {
                 load.awaitAcknowledged(WRITES, LIMIT);
                 Map<String, Long> failures = Map.copyOf(load.failures());
                 assertThat(hactl(6, MOVE).err()).contains("Add " + EAST_AGENTS + " to 'masters'");
+                // Called off, and begun again.
+                hactl(0, "group", "forget", Arena.GROUP, "--cluster", "east", "--reason", "not today");
+                east.await(
+                        Arena.GROUP,
+                        "is left to nobody",
+                        LIMIT,
+                        g -> g.orders().keptBy().isEmpty());
+                hactl(6, MOVE);
                 setMasters(arena, arena.agentsAddresses().get(0) + "\", \"" + EAST_AGENTS);
                 east.await(
                         Arena.GROUP,

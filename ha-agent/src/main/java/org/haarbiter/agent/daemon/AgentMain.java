@@ -2,6 +2,7 @@ package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -70,7 +71,11 @@ public final class AgentMain {
                 System.exit(check(files, host));
             }
             if (hook) {
-                System.exit(fence(files));
+                System.exit(fence(SettingsFiles.all(file)));
+            }
+            if (SettingsFiles.all(file).size() > 1) {
+                LoggerFactory.getLogger(AgentMain.class)
+                        .warn("{} isn't read, since {} exists", SettingsFiles.standIn(file), file);
             }
             run(files, file);
         } catch (SettingsException e) {
@@ -126,12 +131,15 @@ public final class AgentMain {
     }
 
     /** Fences all servers at once, and gives the worst exit code. */
-    private static int fence(SettingsFiles files) {
-        List<CompletableFuture<Integer>> codes = files.listSome().stream()
-                .map(file -> CompletableFuture.supplyAsync(
-                        () -> fence(file, files.many()), task -> new Thread(task, "hook").start()))
-                .toList();
-        return codes.stream().mapToInt(CompletableFuture::join).max().orElseThrow();
+    private static int fence(List<SettingsFiles> all) {
+        List<CompletableFuture<Integer>> codes = new ArrayList<>();
+        for (SettingsFiles files : all) {
+            for (Path file : files.list()) {
+                codes.add(CompletableFuture.supplyAsync(
+                        () -> fence(file, files.many()), task -> new Thread(task, "hook").start()));
+            }
+        }
+        return codes.stream().mapToInt(CompletableFuture::join).max().orElse(0);
     }
 
     private static int fence(Path file, boolean many) {

@@ -146,6 +146,10 @@ public final class AgentNode implements AutoCloseable {
                     heard::answered);
         } catch (IOException e) {
             links.close();
+            if (left != Long.MIN_VALUE) {
+                // For the agent that gets further.
+                leftLease.leave(now + left - Ticker.SYSTEM.nanos());
+            }
             throw e;
         }
         this.renewal = tls == null ? null : new TlsRenewal(tls);
@@ -353,12 +357,12 @@ public final class AgentNode implements AutoCloseable {
     }
 
     /**
-     * Stops in good order. A server that takes writes under a running lease goes on, and the lease is left for the next agent. Any other
+     * Ends its work in good order, before {@link #close}. A server that takes writes under a running lease goes on, and the lease is left for the next agent. Any other
      * server is fenced first.
      *
      * @return false if that wasn't possible: whoever started this process must then see to it that the server is fenced
      */
-    boolean stop() {
+    boolean leave() {
 
         @Nullable Long heldUntil = loop.leave(STOP_LIMIT);
         boolean left = heldUntil != null;
@@ -370,7 +374,6 @@ public final class AgentNode implements AutoCloseable {
                 left = false;
             }
         }
-        close();
         return left;
     }
 

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -29,6 +30,12 @@ final class AgentProcess {
 
     /** The process is ready after this time even if an agent's start still hangs. It is a third of the unit's TimeoutStartSec. */
     private static final long START_LIMIT_MILLIS = 20_000;
+
+    /** More than an agent takes to leave its server, or to give that up. */
+    private static final long STOP_LIMIT_MILLIS = 6_000;
+
+    /** How long an agent that has left its server is given to free its ports. */
+    private static final long CLOSING_MILLIS = 500;
 
     private final SettingsFiles files;
     private final boolean many;
@@ -80,6 +87,9 @@ final class AgentProcess {
                         && !served.values().stream().allMatch(one -> one.up() || one.failure() != null);
                 waited += START_TICK_MILLIS) {
             TimeUnit.MILLISECONDS.sleep(START_TICK_MILLIS);
+            if (many) {
+                served.values().forEach(one -> one.watch(START_TICK_MILLIS, 0));
+            }
         }
         if (served.values().stream().allMatch(one -> one.failure() != null)) {
             Exception failure = served.values().iterator().next().failure();
@@ -99,17 +109,15 @@ final class AgentProcess {
                 LOG.error("nothing is reloaded: {}", e.getMessage());
             }
         }
-        if (!many) {
-            return;
-        }
-        // Each agent is watched from here, so the process is alive while this thread is.
-        unit.supervisor().turned(System.nanoTime());
+        served.values().removeIf(one -> one.ended().isDone());
         long up = served.values().stream().filter(ServedServer::up).count();
-        long watchdogMillis = unit.supervisor().watchdogMillis();
-        if (watchdogMillis > 0) {
-            served.values().forEach(one -> one.watch(TICK_MILLIS, watchdogMillis - TICK_MILLIS));
+        if (many || up == 0) {
+            // The agents are watched from here, so the process is alive while this thread is.
+            unit.supervisor().turned(System.nanoTime());
         }
-        if (unit.supervisor().present()) {
+        long limitMillis = many ? Math.max(0, unit.supervisor().watchdogMillis() - TICK_MILLIS) : 0;
+        served.values().forEach(one -> one.watch(TICK_MILLIS, limitMillis));
+        if (many && unit.supervisor().present()) {
             unit.supervisor()
                     .status(up + " of " + served.size() + " agents are up"
                             + (refused.isEmpty()
@@ -127,7 +135,6 @@ final class AgentProcess {
             return;
         }
 
-        served.values().removeIf(one -> one.ended().isDone());
         served.forEach((file, one) -> {
             if (!listed.contains(file) && one.wanted() != null) {
                 LOG.info("{} is gone: its agent stops", file);
@@ -167,11 +174,25 @@ final class AgentProcess {
         if (known == null) {
             served.put(
                     file,
-                    new ServedServer(file, version, unit, many ? sentence -> {} : unit.supervisor()::status, many));
+                    new ServedServer(
+                            version,
+                            unit,
+                            many ? sentence -> {} : unit.supervisor()::status,
+                            many ? SettingsFiles.name(file) : null,
+                            stopped()));
         } else {
             LOG.info("{} has changed: its agent is replaced", file);
             known.want(version);
         }
+    }
+
+    /** Completes when the agents that are stopping have ended, or soon anyway. A new file may be a renamed one. */
+    private CompletableFuture<?> stopped() {
+        return CompletableFuture.allOf(served.values().stream()
+                        .filter(one -> one.wanted() == null)
+                        .map(ServedServer::ended)
+                        .toArray(CompletableFuture<?>[]::new))
+                .completeOnTimeout(null, CLOSING_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private static String stamp(Path file) {
@@ -191,15 +212,34 @@ final class AgentProcess {
                 mistakes));
     }
 
-    /** Stops all agents at once, in good order; false if a server couldn't be left so. Any thread. */
+    /**
+     * Stops all agents at once, in good order; false if a server couldn't be left so in time. Among many, one that hangs mustn't use
+     * up the leases that the others have left. Any thread.
+     */
     boolean stop() {
         unit.supervisor().stopping();
-        List<ServedServer> all;
+        List<ServedServer> all = new ArrayList<>();
+        long limitMillis = STOP_LIMIT_MILLIS;
         synchronized (this) {
             stopping = true;
-            all = new ArrayList<>(served.values());
+            for (ServedServer one : served.values()) {
+                ServedServer.Version version = one.wanted();
+                if (version != null) {
+                    all.add(one);
+                    limitMillis = many
+                            ? Math.min(limitMillis, version.settings.timing().leaseMillis() / 2)
+                            : limitMillis;
+                }
+            }
         }
-        all.forEach(one -> one.want(null));
-        return all.stream().filter(one -> !one.ended().join()).count() == 0;
+        for (ServedServer one : all) {
+            one.left().completeOnTimeout(false, limitMillis, TimeUnit.MILLISECONDS);
+            one.want(null);
+        }
+        if (!all.stream().allMatch(one -> one.left().join())) {
+            return false;
+        }
+        stopped().join();
+        return true;
     }
 }

@@ -7,12 +7,14 @@ import org.haarbiter.agent.engine.disk.Durable;
 
 /** Remembers, over restarts of the agent, the newest epoch that its member was given. For one thread. */
 final class EpochFile {
+    private static final String NAME = "epoch";
+
     private final Path file;
 
     /** Makes the directory where it is missing. */
     EpochFile(Path directory) throws IOException {
         Files.createDirectories(directory);
-        this.file = directory.resolve("epoch");
+        this.file = directory.resolve(NAME);
     }
 
     /** Reads the epoch; 0 if the member was never given an epoch. */
@@ -32,5 +34,10 @@ final class EpochFile {
     /** Writes the epoch, and waits until it is on the disk. */
     void write(long epoch) throws IOException {
         Durable.replace(file, epoch + "\n");
+    }
+
+    /** True if an agent with this state directory has accepted an epoch, so that its server may hold a lease. */
+    static boolean exists(Path directory) {
+        return Files.exists(directory.resolve(NAME));
     }
 }

@@ -62,7 +62,8 @@ final class RunningAgent {
         try {
             openPorts(engine, tls);
         } catch (IOException e) {
-            stop();
+            leave();
+            close();
             throw e;
         }
         LOG.info(
@@ -114,11 +115,15 @@ final class RunningAgent {
         return node.loop().looked();
     }
 
-    /** Stops in good order, as {@link AgentNode#stop} says; false if the server must be fenced by somebody else. */
-    boolean stop() {
-        boolean left = node.stop();
+    /** Ends its work in good order, as {@link AgentNode#leave} says; false if the server must be fenced by somebody else. */
+    boolean leave() {
+        return node.leave();
+    }
+
+    /** Frees its threads and ports. Waits for as long as its loop stands still. */
+    void close() {
+        node.close();
         pages.forEach(OpenPort::close);
-        return left;
     }
 
     /** Does for an agent that stands still what systemd does for a process: ends its work, and runs the stop hook. */
@@ -128,7 +133,5 @@ final class RunningAgent {
         // Unlike a process, a thread can't be killed: its last command may have opened the server since.
         node.loop().awaitCommand();
         StopHook.fenceAndClose(settings);
-        node.close();
-        pages.forEach(OpenPort::close);
     }
 }

@@ -1,7 +1,6 @@
 package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -32,39 +31,68 @@ final class ServedServer {
         }
     }
 
-    final Path file;
     private final ServiceUnit unit;
     private final Consumer<String> status;
-    private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    private final @Nullable String label;
+    private final CompletableFuture<Boolean> left = new CompletableFuture<>();
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private volatile @Nullable RunningAgent agent;
     private volatile @Nullable Exception failure;
+
+    /** The settings by which the server is fenced if no agent comes up for it in time; null while nothing like that is awaited. */
+    private volatile @Nullable AgentSettings unattended;
 
     // Under the lock.
     private @Nullable Version wanted;
     private boolean stalled;
 
-    /** Only the caller of {@link #watch} uses it. */
+    // Only the caller of watch uses these.
     private long stillMillis;
+    private long unattendedMillis;
 
-    /** Starts the thread. Its log lines bear the server's name if {@code labelled}. */
-    ServedServer(Path file, Version first, ServiceUnit unit, Consumer<String> status, boolean labelled) {
-        this.file = file;
+    /**
+     * Starts the thread.
+     *
+     * @param label begins its lines in the log; null if the process has no other server
+     * @param after completes when agents that may hold this one's ports have ended
+     */
+    ServedServer(
+            Version first,
+            ServiceUnit unit,
+            Consumer<String> status,
+            @Nullable String label,
+            CompletableFuture<?> after) {
         this.wanted = first;
         this.unit = unit;
         this.status = status;
+        this.label = label;
+        this.unattended = first.settings;
+        // A first start shares the processors with all others, so it has twice the time.
+        this.unattendedMillis = -first.settings.timing().leaseMillis() / 2;
+        inThread("serve", () -> {
+            after.join();
+            try {
+                keep();
+            } catch (InterruptedException e) {
+                throw new IllegalStateException("nobody interrupts this thread", e);
+            }
+            ended.complete(null);
+        });
+    }
+
+    private void inThread(String name, Runnable work) {
         Thread thread = new Thread(
                 () -> {
-                    if (labelled) {
-                        Logging.labelThread(SettingsFiles.name(file));
+                    if (label != null) {
+                        Logging.labelThread(label);
                     }
-                    try {
-                        ended.complete(keep());
-                    } catch (InterruptedException | RuntimeException e) {
-                        LOG.error("a fault in the agent itself: the process ends, so that the stop hook runs", e);
-                        Runtime.getRuntime().halt(1);
-                    }
+                    work.run();
                 },
-                "serve");
+                name);
+        thread.setUncaughtExceptionHandler((dead, fault) -> {
+            LOG.error("a fault in the agent itself: the process ends, so that the stop hook runs", fault);
+            Runtime.getRuntime().halt(1);
+        });
         thread.setDaemon(true);
         thread.start();
     }
@@ -80,8 +108,13 @@ final class ServedServer {
         notifyAll();
     }
 
-    /** Completes after the last stop: true if the server was left in good order. */
-    CompletableFuture<Boolean> ended() {
+    /** Completes when the last agent has ended its work: true if the server was left in good order. */
+    CompletableFuture<Boolean> left() {
+        return left;
+    }
+
+    /** Completes when the last agent has freed its ports, too. */
+    CompletableFuture<Void> ended() {
         return ended;
     }
 
@@ -97,50 +130,74 @@ final class ServedServer {
         return failure;
     }
 
-    /** Gives the agent up when its loop has stood still for the limit. Counts calls, so a pause of the whole process is no standstill. */
+    /**
+     * Has the server fenced if its agent stands still, or if none has come up within half a lease. Counts calls, so a pause of the whole
+     * process is no standstill.
+     *
+     * @param limitMillis how long an agent's loop may stand still; 0 if that isn't watched here
+     */
     void watch(long passedMillis, long limitMillis) {
         RunningAgent running = agent;
-        stillMillis =
-                running == null || !running.looked() || running.supervision().hasTurned()
-                        ? 0
-                        : stillMillis + passedMillis;
-        if (stillMillis >= limitMillis) {
+        stillMillis = running == null || running.supervision().hasTurned() ? 0 : stillMillis + passedMillis;
+        if (limitMillis > 0 && stillMillis >= limitMillis) {
             stillMillis = 0;
             synchronized (this) {
                 stalled = true;
                 notifyAll();
             }
         }
+        AgentSettings settings = unattended;
+        long before = unattendedMillis;
+        unattendedMillis = settings == null ? 0 : before + passedMillis;
+        if (settings != null
+                && before < settings.timing().leaseMillis() / 2
+                && unattendedMillis >= settings.timing().leaseMillis() / 2) {
+            inThread("hook", () -> {
+                LOG.error("no agent has come up for this server in time");
+                StopHook.fenceAndClose(settings);
+            });
+        }
     }
 
-    private boolean keep() throws InterruptedException {
+    private void keep() throws InterruptedException {
         Version before = null;
-        boolean left = true;
-        boolean fenced = false;
         for (Version version = wanted(); version != null; version = wanted()) {
             RunningAgent running = start(version);
             if (running == null) {
-                if (version == before && !fenced) {
-                    // The agent before may have left a lease, and none comes to keep it.
-                    StopHook.fenceAndClose(version.settings);
-                    fenced = true;
+                if (before == null && !EpochFile.exists(version.settings.stateDirectory())) {
+                    // It has never had a lease, and isn't ours to fence.
+                    unattended = null;
                 }
                 retry(version, before);
                 continue;
             }
-            fenced = false;
+            unattended = null;
             before = version;
             boolean stoodStill = awaitChange(version);
             agent = null;
-            left = !stoodStill && running.stop();
             if (stoodStill) {
-                LOG.error("this agent stands still: its server is fenced, and the agent is started anew");
+                LOG.error(
+                        "this agent stands still: its server is fenced, and gets another agent once this one has ended");
                 running.abandon();
-            } else if (!left) {
-                StopHook.fenceAndClose(version.settings);
+            } else {
+                leave(running, version.settings);
             }
+            running.close();
         }
-        return left;
+        // Given up between two agents: one before may have left a lease that nobody keeps.
+        left.complete(before == null || unattended == null);
+    }
+
+    private void leave(RunningAgent running, AgentSettings settings) {
+        unattended = settings;
+        boolean inGoodOrder = running.leave();
+        if (wanted() == null) {
+            unattended = null;
+            left.complete(inGoodOrder);
+        }
+        if (!inGoodOrder) {
+            StopHook.fenceAndClose(settings);
+        }
     }
 
     private @Nullable RunningAgent start(Version version) {

@@ -21,23 +21,18 @@ record SettingsFiles(Path path) {
 
     private static final String ENDING = ".yaml";
 
-    /**
-     * The settings that {@code --config} means. The directory NAME.d stands in for NAME.yaml, so that one unit serves both.
-     *
-     * @throws SettingsException if both exist
-     */
+    /** The settings that {@code --config} means. The directory NAME.d stands in for a missing NAME.yaml, so that one unit serves both. */
     static SettingsFiles of(Path given) {
-        if (!given.toString().endsWith(ENDING)) {
-            return new SettingsFiles(given);
+        return all(given).get(0);
+    }
+
+    /** The same, and then the directory if it exists beside the file. A process that runs may have been started with either. */
+    static List<SettingsFiles> all(Path given) {
+        SettingsFiles directory = new SettingsFiles(standIn(given));
+        if (!given.toString().endsWith(ENDING) || !directory.many()) {
+            return List.of(new SettingsFiles(given));
         }
-        Path directory = standIn(given);
-        if (Files.isDirectory(directory) && Files.exists(given)) {
-            throw new SettingsException(
-                    List.of(given + ": " + directory
-                            + " exists too (must be one of them: move the file into the directory)"),
-                    null);
-        }
-        return new SettingsFiles(Files.isDirectory(directory) ? directory : given);
+        return Files.exists(given) ? List.of(new SettingsFiles(given), directory) : List.of(directory);
     }
 
     /** The directory that may stand in for this file. */

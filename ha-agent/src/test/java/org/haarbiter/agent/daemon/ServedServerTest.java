@@ -2,10 +2,12 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
@@ -23,12 +25,13 @@ import org.junit.jupiter.api.io.TempDir;
 class ServedServerTest {
     private static final Duration LIMIT = Duration.ofMinutes(1);
 
-    @Test
-    void theServerOfAnAgentThatStandsStillIsFencedAndGetsAnother(@TempDir Path directory) throws Exception {
-        MemoryFleet fleet = new MemoryFleet();
-        MemoryServer server = fleet.add(new Endpoint("127.0.0.1", 13_306));
+    private static final CompletableFuture<Void> NOW = CompletableFuture.completedFuture(null);
+    private final MemoryFleet fleet = new MemoryFleet();
+    private final MemoryServer server = fleet.add(new Endpoint("127.0.0.1", 13_306));
+
+    private AgentSettings openPrimary(Path directory) throws Exception {
         new MemoryEngine(fleet, server).promote(new Promotion(1, "", 0), () -> true, LIMIT);
-        AgentSettings settings = new AgentSettings(
+        return new AgentSettings(
                 new Identity("members", "a", "here", server.address(), new Endpoint("127.0.0.1", 17_409), true),
                 List.of(new Endpoint("127.0.0.1", 1)),
                 directory,
@@ -37,13 +40,33 @@ class ServedServerTest {
                 Timing.Profile.NORMAL.timing(),
                 () -> new MemoryEngine(fleet, server),
                 null);
+    }
+
+    @Test
+    void aPrimaryWhoseAgentCannotStartIsFencedIfItEverHadALease(@TempDir Path directory) throws Exception {
+        AgentSettings settings = openPrimary(directory);
+        Files.writeString(directory.resolve("epoch"), "no number");
+        ServedServer served =
+                new ServedServer(new ServedServer.Version(settings, ""), ServiceUnit.none(), status -> {}, "a", NOW);
+        await(() -> served.failure() != null);
+        MemoryEngine witness = new MemoryEngine(fleet, server);
+        await(() -> {
+            served.watch(100, 0);
+            return !witness.observe(LIMIT).writable();
+        });
+        served.want(null);
+        served.ended().get();
+    }
+
+    @Test
+    void theServerOfAnAgentThatStandsStillIsFencedAndGetsAnother(@TempDir Path directory) throws Exception {
+        AgentSettings settings = openPrimary(directory);
         ServiceUnit unit = ServiceUnit.of(
                 Map.of("NOTIFY_SOCKET", directory.resolve("notify").toString()), 1, directory);
         AtomicBoolean stall = new AtomicBoolean();
         Semaphore release = new Semaphore(0);
         // The agent's loop reports its status, so that is where it can be held.
         ServedServer served = new ServedServer(
-                directory.resolve("a.yaml"),
                 new ServedServer.Version(settings, ""),
                 unit,
                 status -> {
@@ -51,7 +74,8 @@ class ServedServerTest {
                         release.acquireUninterruptibly();
                     }
                 },
-                true);
+                "a",
+                NOW);
         await(served::up);
         assertThat(server.write("before", 1_000)).isTrue();
 
@@ -67,7 +91,7 @@ class ServedServerTest {
         release.release();
         await(served::up);
         served.want(null);
-        assertThat(served.ended().get()).isTrue();
+        assertThat(served.left().get()).isTrue();
     }
 
     private static void await(BooleanSupplier condition) {

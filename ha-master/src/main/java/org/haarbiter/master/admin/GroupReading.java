@@ -204,9 +204,7 @@ final class GroupReading {
                         group == null ? List.of() : List.copyOf(group.peers()),
                         group == null ? "" : agentLost(group)),
                 new GroupView.Orders(
-                        view.around().elsewhere() == null
-                                ? ""
-                                : view.around().elsewhere().keptBy(),
+                        view.around().keptBy(),
                         expected(),
                         Views.pause(pause(), whatIsPaused()),
                         group == null ? null : settings(group),

@@ -50,6 +50,7 @@ public record MasterFacts(
      *
      * @param name the zone; empty if none is kept
      * @param keptBy the provider that keeps the zone and its location, for operators; empty if there is no zone
+     * @param templates the forms of a group's write name and read name; empty if there is no zone
      * @param sitesByRegion the sites for each region of the zone's clients, the nearest first; empty if there are no regions
      * @param names gives the state of a group's DNS names; null if it has none, or this master doesn't lead. It is a function so that an
      *     answer about one group costs the same in every fleet
@@ -57,9 +58,10 @@ public record MasterFacts(
     public record Zone(
             String name,
             String keptBy,
+            List<String> templates,
             SortedMap<String, List<String>> sitesByRegion,
             Function<String, @Nullable NamesView> names) {
         /** No zone is kept. */
-        public static final Zone NONE = new Zone("", "", Collections.emptySortedMap(), group -> null);
+        public static final Zone NONE = new Zone("", "", List.of(), Collections.emptySortedMap(), group -> null);
     }
 }

@@ -243,7 +243,8 @@ public final class Views {
         for (RecordsByHand set : only == null ? state.records().values() : List.<RecordsByHand>of()) {
             records.add(new DnsView.Records(set.name(), set.type(), set.region(), set.ttlSeconds(), set.values()));
         }
-        return new DnsView(facts.zone().name(), facts.zone().keptBy(), groups, records);
+        return new DnsView(
+                facts.zone().name(), facts.zone().keptBy(), facts.zone().templates(), groups, records);
     }
 
     /** All groups of endpoints. */

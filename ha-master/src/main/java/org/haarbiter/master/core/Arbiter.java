@@ -234,8 +234,8 @@ public final class Arbiter {
         if (memory == null || memory.attention().rests(nowNanos)) {
             return null;
         }
-        listening.listenFor(memory.group(), nowNanos);
-        return decideOn(memory, nowNanos, wallMillis);
+        memory.due(listening.listenFor(memory.group(), nowNanos));
+        return memory.dueNanos() > nowNanos ? null : decideOn(memory, nowNanos, wallMillis);
     }
 
     private @Nullable Entry decideOn(GroupMemory memory, long nowNanos, long wallMillis) {
@@ -440,7 +440,7 @@ public final class Arbiter {
     /** The whole goal of a member; null if nothing was heard of the member, or its goal can't be determined yet. */
     public @Nullable Goal goal(String group, String member) {
         GroupMemory memory = memories.get(group);
-        return memory == null || state.elsewhere(group) != null
+        return memory == null || state.keptElsewhere(group)
                 ? null
                 : faults.alone(group, () -> memory.goal(member, term()));
     }
@@ -472,7 +472,7 @@ public final class Arbiter {
                 new Around(
                         state.expectedGroup(name),
                         group == null ? TakenNames.groupProblem(state, name) : null,
-                        group == null ? state.elsewhere(name) : null,
+                        group == null ? state.formerGroups().get(name) : null,
                         state.fleetPause(),
                         state.sites()),
                 new Moves(

@@ -28,6 +28,9 @@ public final class Listening {
 
     private static final long LONGEST_WAIT_NANOS = Limits.nanos(3_600_000);
 
+    /** The least time between two looks at all members, for each group. A look takes about a tenth of that. */
+    private static final long GAP_NANOS_A_GROUP = 30_000;
+
     private final long silenceNanos;
     private final Doubt doubt;
     private final Memories memories;
@@ -37,6 +40,7 @@ public final class Listening {
     private long lastLookNanos;
     private long handedOverNanos = Long.MIN_VALUE / 2;
     private int handOvers;
+    private long listenedNanos = Long.MIN_VALUE / 2;
 
     /**
      * Starts listening at the given time.
@@ -101,6 +105,7 @@ public final class Listening {
 
     /** Determines which members this master hears. */
     void listen(long nowNanos) {
+        listenedNanos = nowNanos;
         TreeSet<MemberName> unheard = new TreeSet<>();
         int hearing = 0;
         int primaries = 0;
@@ -127,15 +132,22 @@ public final class Listening {
 
     /**
      * Listens anew before one group is judged, if its primary has fallen silent: other primaries may have fallen silent at the same
-     * moment.
+     * moment. When hundreds do, one look serves all that fall silent within a short time.
+     *
+     * @return the time until which the group must not be judged; now if it may be
      */
-    void listenFor(@Nullable Group group, long nowNanos) {
+    long listenFor(@Nullable Group group, long nowNanos) {
         if (leading
                 && group != null
                 && silent(group.name(), group.primary(), nowNanos)
                 && !doubt.unheard().contains(new MemberName(group.name(), group.primary()))) {
+            long next = listenedNanos + GAP_NANOS_A_GROUP * (state.groups().size() - 1);
+            if (nowNanos < next) {
+                return next;
+            }
             listen(nowNanos);
         }
+        return nowNanos;
     }
 
     /** Why the silence of a group's primary isn't acted upon yet; null where it may be. */

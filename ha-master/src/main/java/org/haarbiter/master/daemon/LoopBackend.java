@@ -399,6 +399,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                                 ? ""
                                 : settings.names().provider().zone(),
                         node.zoneKeptBy(),
+                        node.nameTemplates(),
                         settings.sitesByRegion(),
                         this::names),
                 proofs::of,

@@ -464,6 +464,10 @@ public final class MasterNode implements AutoCloseable {
         return publisher == null ? "" : publisher.provider();
     }
 
+    List<String> nameTemplates() {
+        return wantedNames == null ? List.of() : List.of(wantedNames.writeName(), wantedNames.readName());
+    }
+
     /** Sends the names to the DNS again. The result has a sentence about what is done. */
     CommandResult repairNames(String group) {
         int sent = publisher == null ? 0 : publisher.repair(group);

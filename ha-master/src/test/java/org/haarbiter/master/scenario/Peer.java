@@ -25,7 +25,7 @@ final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
             "state, detail, restart, agent, site, writable, source, receiving, applying, heard, received, applied,"
-                    + " sealed, fenced, open, attached, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
+                    + " accepted, sealed, fenced, open, attached, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
 
@@ -181,6 +181,7 @@ final class Peer {
             case "applied" -> applied = value;
             case "sealed" -> sealed = line.number(value, "an epoch");
             case "fenced" -> fenced = line.number(value, "an epoch");
+            case "accepted" -> acceptedEpoch = line.number(value, "an epoch");
             case "open" -> open = line.number(value, "an epoch");
             case "attached" -> attached = line.number(value, "a number of acknowledgers");
             case "required" -> required = line.number(value, "a number of acknowledgers");

@@ -262,7 +262,7 @@ public final class Commands {
                                     name, group.epoch(), command.by(), command.reason(), view.wallMillis()),
                             "group '" + name + "' is forgotten, and its names leave the DNS");
         }
-        if (view.around().elsewhere() != null) {
+        if (!view.around().keptBy().isEmpty()) {
             return MoveCommands.forget(view, command);
         }
         return view.around().expected() == null

@@ -7,7 +7,6 @@ import org.haarbiter.master.core.rules.Adoption;
 import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.PlannedSwitch;
 import org.haarbiter.master.core.rules.Verdict;
-import org.haarbiter.master.core.state.FormerGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Orders;
@@ -42,7 +41,7 @@ final class MoveCommands {
                     "the primary of group '" + group.name() + "' isn't well (hactl why " + group.name() + ")");
         }
         Group.Maintenance standing = group.maintenance();
-        if (standing.pause() != null
+        if (view.pause() != null
                 || !standing.downtimes().isEmpty()
                 || !standing.orders().equals(Orders.NONE)) {
             return Outcome.refused(
@@ -53,14 +52,18 @@ final class MoveCommands {
     }
 
     static Outcome takeOver(View view, Command.TakeOverGroup command) {
-        FormerGroup former = view.around().elsewhere();
-        if (former == null || view.around().expected() == null) {
+        if (view.around().keptBy().isEmpty() || view.around().expected() == null) {
             return Outcome.refused("group '" + view.name() + "' isn't reserved for a move to these masters");
         }
         if (!command.anyway() && Adoption.ifFree(view) instanceof Verdict.Hold hold) {
             return Outcome.refused(hold.sentence());
         }
-        return changed(view, "", newestEpoch(view), command, "is taken over from cluster " + former.keptBy());
+        return changed(
+                view,
+                "",
+                newestEpoch(view),
+                command,
+                "is taken over from cluster " + view.around().keptBy());
     }
 
     /** Ends a reservation or a release, once the agents report here no more. */

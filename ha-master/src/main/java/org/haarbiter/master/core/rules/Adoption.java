@@ -43,10 +43,9 @@ public final class Adoption {
 
     /** Why the group isn't adopted whatever its agents report, as a sentence; null unless another cluster keeps it. */
     public static @Nullable String keptElsewhere(View view) {
-        FormerGroup former = view.around().elsewhere();
-        return former == null
+        return view.around().keptBy().isEmpty()
                 ? null
-                : "not adopted: cluster " + former.keptBy() + " keeps it ("
+                : "not adopted: cluster " + view.around().keptBy() + " keeps it ("
                         + (view.around().expected() == null
                                 ? "take these masters out of its agents' settings"
                                 : "hactl group move " + view.name()
@@ -62,6 +61,16 @@ public final class Adoption {
         List<Heard> members = List.copyOf(view.heard().values());
         if (!view.said().speechless().isEmpty()) {
             return new Hold(speechless(view));
+        }
+        FormerGroup former = view.around().former();
+        for (Heard heard : members) {
+            if (heard.sighting().acceptedEpoch() > (former == null ? 0 : former.epoch())) {
+                return new Hold(
+                        "not adopted: the agent of " + heard.sighting().member() + " obeys other masters, at epoch "
+                                + heard.sighting().acceptedEpoch()
+                                + " (a group that comes from another cluster must be moved: docs/clusters.md;"
+                                + " if those masters are gone for good, restart its agents)");
+            }
         }
         String unexpected = unlikeExpected(view);
         if (unexpected != null) {

@@ -241,10 +241,10 @@ public record ClusterState(
                 appended(event));
     }
 
-    /** The group's record if another cluster keeps it; otherwise null. */
-    public @Nullable FormerGroup elsewhere(String name) {
+    /** True if another cluster keeps the group. */
+    public boolean keptElsewhere(String name) {
         FormerGroup former = formerGroups.get(name);
-        return former == null || former.keptBy().isEmpty() ? null : former;
+        return former != null && !former.keptBy().isEmpty();
     }
 
     /** The state once no DNS server shows the names of these forgotten groups any more. */
