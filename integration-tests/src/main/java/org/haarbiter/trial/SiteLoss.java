@@ -108,7 +108,7 @@ final class SiteLoss {
             if (millisSince(lost) > LIMIT.toMillis()) {
                 throw new IllegalStateException("not every group had its names served in " + LIMIT.toSeconds() + " s");
             }
-            LockSupport.parkNanos(POLL_NANOS);
+            LockSupport.parkNanos(pollNanos(shards));
         }
         for (EventView event : arena.api().events()) {
             if (event.kind().startsWith("leader-transfer")) {
@@ -127,7 +127,7 @@ final class SiteLoss {
                         return millisSince(lost);
                     }
                 }
-                LockSupport.parkNanos(POLL_NANOS);
+                LockSupport.parkNanos(pollNanos(shards));
             }
             throw new IllegalStateException(
                     shard.name() + " took no write within " + LIMIT.toSeconds() + " s of the loss");
@@ -164,5 +164,10 @@ final class SiteLoss {
 
     private static double millisSince(long nanos) {
         return (System.nanoTime() - nanos) / 1e6;
+    }
+
+    /** Hundreds of clients that asked every 5 ms would take the processors from those whom they wait for. */
+    private static long pollNanos(Shards shards) {
+        return Math.max(POLL_NANOS, shards.all().size() * 400_000L);
     }
 }

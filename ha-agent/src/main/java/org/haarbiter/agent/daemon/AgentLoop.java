@@ -269,6 +269,10 @@ public final class AgentLoop implements AutoCloseable {
                 supervision.turned(now);
             }
         } catch (RuntimeException e) {
+            if (closed && e instanceof RejectedExecutionException) {
+                // Another thread has closed the loop in the middle of this turn.
+                return;
+            }
             LOG.error("a fault in the agent itself", e);
         }
         sleep();
