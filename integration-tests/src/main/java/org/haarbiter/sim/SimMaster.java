@@ -371,7 +371,8 @@ final class SimMaster extends SimProcess {
         answering.committed(group);
         sendAnswers();
         decide(group);
-        if (arbiter.waitingForATurn() > 0) {
+        // A real loop looks once for many entries. In a large fleet the next tick stands in for that.
+        if (arbiter.waitingForATurn() > 0 && !world.large()) {
             decideAll();
         }
         confirm();

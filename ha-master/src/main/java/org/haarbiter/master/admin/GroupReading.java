@@ -957,7 +957,7 @@ final class GroupReading {
         return view.heard().values().stream()
                 .map(Heard::sighting)
                 // One that starts hasn't said its release yet.
-                .filter(other -> !other.version().isEmpty())
+                .filter(other -> !other.version().isEmpty() && !other.version().equals(of.version()))
                 .filter(other -> Release.of(other.version()).compareTo(Release.of(of.version())) < 0)
                 .map(other -> other.member() + " (" + Release.of(other.version()) + ")")
                 .collect(Collectors.joining(", "));
