@@ -90,6 +90,7 @@ final class FleetStatus {
                                     .filter(StatusCommand::well)
                                     .count())));
         });
+        problems.addAll(0, adoptedTwice());
         StatusCommand.printProblems(hactl, problems);
         out.print(hactl.paint()
                 .table(List.of("CLUSTER", "LEADER", "MASTERS", "GROUPS", "OK"), List.copyOf(rows.values())));
@@ -101,6 +102,21 @@ final class FleetStatus {
         statuses.values()
                 .forEach(status -> status.groups()
                         .forEach(group -> StatusCommand.printScheduled(out, group.name(), group.scheduled())));
+    }
+
+    /** No cluster can notice this by itself. */
+    private List<String> adoptedTwice() {
+        Map<String, String> keepers = new TreeMap<>();
+        List<String> sentences = new ArrayList<>();
+        statuses.forEach((name, status) -> status.groups().forEach(group -> {
+            String other = group.epoch() == 0 ? null : keepers.put(group.name(), name);
+            if (other != null) {
+                sentences.add(group.name() + ": clusters " + other + " and " + name
+                        + " have both adopted a group of this name"
+                        + " (if it is one group, leave the masters of only one in its agents' settings)");
+            }
+        }));
+        return sentences;
     }
 
     private void printGroups(boolean all) {

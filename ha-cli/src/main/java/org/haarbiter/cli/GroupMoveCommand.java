@@ -58,10 +58,11 @@ final class GroupMoveCommand extends ActCommand {
         boolean released = sources.values().stream().allMatch(view -> view.epoch() == 0);
         GroupView there = known.get(to);
         if (released && there != null && there.epoch() > 0) {
-            throw new CliException(ExitCode.REFUSED, "refused: cluster " + to + " keeps group '" + group + "' already");
+            say("Cluster " + to + " keeps group " + group + " already.");
+            return ExitCode.OK;
         }
         if (sources.isEmpty()) {
-            throw new CliException(ExitCode.NOT_FOUND, "no group '" + group + "' in another cluster than " + to);
+            throw new CliException(ExitCode.NOT_FOUND, "no group '" + group + "' that could move to " + to);
         }
         if (released) {
             if (sources.values().stream()
@@ -77,11 +78,17 @@ final class GroupMoveCommand extends ActCommand {
             return code;
         }
         sources.entrySet().removeIf(each -> each.getValue().epoch() == 0);
-        if (sources.size() > 1 || (!clusters.chosen().isEmpty() && !sources.containsKey(clusters.chosen()))) {
+        if (sources.size() > 1) {
             throw new CliException(
                     ExitCode.REFUSED,
                     "refused: a group '" + group + "' is adopted in " + String.join(" and ", sources.keySet())
-                            + " (must be in one cluster, and in that of --cluster if it is given)");
+                            + " (must be in one)");
+        }
+        if (!clusters.chosen().isEmpty() && !sources.containsKey(clusters.chosen())) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--cluster: '" + clusters.chosen() + "' (must be the cluster that has the group, "
+                            + sources.firstKey() + ")");
         }
         return move(
                 sources.firstKey(),
@@ -186,7 +193,7 @@ final class GroupMoveCommand extends ActCommand {
                     ExitCode.INCOMPLETE,
                     "group '" + group + "' is reserved in cluster " + to + ", which doesn't hear the agents of "
                             + String.join(", ", expected.awaited()) + " yet. Add " + agentPorts(target)
-                            + " to 'masters' in their settings, reload them, and " + AGAIN);
+                            + " to 'masters' in their settings, beside the old ones, reload them, and " + AGAIN);
         }
         Act takeOver = new Act.TakeOverGroup(group, false, user(), why());
         long end = deadline();

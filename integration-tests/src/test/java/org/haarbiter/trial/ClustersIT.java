@@ -28,6 +28,10 @@ class ClustersIT {
     private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final int MEMBERS = 3;
     private static final int WRITES = 100;
+
+    /** Long enough for an agent's reload on a busy machine. */
+    private static final int LEASE_SECONDS = 6;
+
     private static final String EAST_AGENTS = "127.0.0.1:17251";
     private static final Endpoint EAST_ADMIN = new Endpoint("127.0.0.1", 17_351);
     private static final String[] MOVE = {
@@ -42,8 +46,15 @@ class ClustersIT {
     @Test
     void aGroupMovesWithoutAFailedWriteAndIsKeptWhereItArrives() throws Exception {
         System.out.println("evidence is kept in " + work + " if this fails");
-        try (Arena arena = Arena.open(
-                        new ArenaPlan(ArenaPlan.Engine.MARIADB, MEMBERS, work, false, 1, "normal", "lossless", ""));
+        try (Arena arena = Arena.open(new ArenaPlan(
+                        ArenaPlan.Engine.MARIADB,
+                        MEMBERS,
+                        work,
+                        false,
+                        1,
+                        "normal, lease-millis: " + LEASE_SECONDS + "000",
+                        "lossless",
+                        ""));
                 ServerProcess eastMaster = startEast(arena)) {
             arena.makeWhole(LIMIT);
             SqlServer primary = arena.awaitSteady(LIMIT);
@@ -62,16 +73,14 @@ class ClustersIT {
 
             try (WriteLoad load = WriteLoad.start(
                     arena.byName(), WriteLoad.Behaviour.of(2, WRITES).patient().warming(arena.addresses()))) {
-                load.awaitAcknowledged(WRITES, LIMIT);
+                // An agent that opened its server less than a lease ago would fence it before its reload.
+                load.awaitAcknowledged(LEASE_SECONDS * WRITES, LIMIT);
                 Map<String, Long> failures = Map.copyOf(load.failures());
                 assertThat(hactl(6, MOVE).err()).contains("Add " + EAST_AGENTS + " to 'masters'");
                 // Called off, and begun again.
-                hactl(0, "group", "forget", Arena.GROUP, "--cluster", "east", "--reason", "not today");
-                east.await(
-                        Arena.GROUP,
-                        "is left to nobody",
-                        LIMIT,
-                        g -> g.orders().keptBy().isEmpty());
+                assertThat(hactl(0, "group", "forget", Arena.GROUP, "--cluster", "east", "--reason", "not today")
+                                .out())
+                        .contains("is called off: it is left to cluster west");
                 hactl(6, MOVE);
                 setMasters(arena, arena.agentsAddresses().get(0) + "\", \"" + EAST_AGENTS);
                 east.await(
@@ -100,6 +109,7 @@ class ClustersIT {
                         .contains("\"priority\":1", "\"name\":\"reports\"");
                 isMovedBackByARunThatWasInterrupted(load);
                 hactl(0, MOVE);
+                long moved = System.nanoTime();
                 setMasters(arena, EAST_AGENTS);
                 east.awaitWhole(Arena.GROUP, MEMBERS, LIMIT);
                 load.awaitAcknowledged(load.history().ids().size() + WRITES, LIMIT);
@@ -108,6 +118,11 @@ class ClustersIT {
                         "three moves: longest silence of writes %.0f ms%n",
                         load.history().longestSilenceMillis());
 
+                while (!hactl(0, "group", "list", "--cluster", "west").out().contains("No groups")) {
+                    assertThat(System.nanoTime() - moved)
+                            .as("until the west lists the group no more")
+                            .isLessThan(LIMIT.toNanos());
+                }
                 arena.master("m1").kill9();
                 assertThat(hactl(3, "status").out())
                         .contains("cluster west: no master can be reached")
@@ -125,7 +140,7 @@ class ClustersIT {
         Arena.deleteWorkDirectory(work);
     }
 
-    /** The run ends after the release. The primary outlasts two leases without masters, and the next run finishes. */
+    /** The run ends after the release. The primary outlasts a lease without masters, and the next run finishes. */
     private void isMovedBackByARunThatWasInterrupted(WriteLoad load) throws Exception {
         String[] back = {"group", "move", Arena.GROUP, "--to", "west", "--reason", "room again", "--timeout", "60"};
         GroupView view = east.await(
@@ -143,7 +158,7 @@ class ClustersIT {
                                 "back")),
                         east.command(new Act.ReleaseGroup(Arena.GROUP, "west", view.epoch(), "ann", "back"))))
                 .allMatch(CommandResult::accepted);
-        load.awaitAcknowledged(load.history().ids().size() + 6 * WRITES, LIMIT);
+        load.awaitAcknowledged(load.history().ids().size() + (LEASE_SECONDS + 2) * WRITES, LIMIT);
         assertThat(hactl(0, back).out()).contains("Cluster west keeps group members");
     }
 

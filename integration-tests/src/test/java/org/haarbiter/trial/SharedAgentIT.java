@@ -44,7 +44,7 @@ class SharedAgentIT {
             arena.api().awaitWhole("b", MEMBERS, LIMIT);
             assertThat(log)
                     .content()
-                    .contains("broken.yaml isn't taken, and its server has no agent", "[a-1] agent of member a-1");
+                    .contains("broken.yaml isn't taken, and no agent is started for it", "[a-1] agent of member a-1");
 
             Files.delete(directory.resolve("broken.yaml"));
             Files.delete(directory.resolve("twin.yaml"));

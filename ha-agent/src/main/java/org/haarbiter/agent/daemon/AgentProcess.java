@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -103,6 +104,7 @@ final class AgentProcess {
     private void tick() {
         if (reloadAsked.getAndSet(false)) {
             try {
+                LOG.info("{} is read again", files.path());
                 read(files.list());
                 sayRefused();
             } catch (SettingsException e) {
@@ -135,12 +137,16 @@ final class AgentProcess {
             return;
         }
 
-        served.forEach((file, one) -> {
-            if (!listed.contains(file) && one.wanted() != null) {
-                LOG.info("{} is gone: its agent stops", file);
-                one.want(null);
+        List<Path> gone =
+                served.keySet().stream().filter(file -> !listed.contains(file)).toList();
+        if (!gone.isEmpty() && listed.stream().anyMatch(file -> !served.containsKey(file) && !readable(file))) {
+            LOG.warn("{} are gone, but their agents go on: a new file has a mistake, and may be one of them", gone);
+        } else {
+            for (Path file : gone) {
+                LOG.warn("{} is gone: its agent stops, and nobody watches its server any more", file);
+                Objects.requireNonNull(served.get(file)).want(null);
             }
-        });
+        }
         refused.clear();
         for (Path file : listed) {
             try {
@@ -148,6 +154,16 @@ final class AgentProcess {
             } catch (SettingsException e) {
                 refused.put(file, String.valueOf(e.getMessage()));
             }
+        }
+    }
+
+    private static boolean readable(Path file) {
+        try {
+            AgentSettings.read(file);
+            return true;
+        } catch (SettingsException e) {
+            // It is read again in a moment, and then the mistake is told.
+            return false;
         }
     }
 
@@ -208,7 +224,7 @@ final class AgentProcess {
         refused.forEach((file, mistakes) -> LOG.error(
                 "{} isn't taken, and {}: {}",
                 file,
-                served.containsKey(file) ? "its agent goes on as it was" : "its server has no agent",
+                served.containsKey(file) ? "its agent goes on as it was" : "no agent is started for it",
                 mistakes));
     }
 

@@ -209,7 +209,7 @@ public final class Arbiter {
     /** Judges every group that doesn't rest. The returned entries are to be proposed in {@link #term}. Empty while this master doesn't lead. */
     public List<Entry> decide(long nowNanos, long wallMillis) {
         listening.noticeOwnPause(nowNanos);
-        memories.forgetGone(listening.sinceNanos(), nowNanos);
+        memories.forgetGone(state, listening.sinceNanos(), nowNanos);
         List<Entry> entries = new ArrayList<>();
         if (!leading()) {
             return entries;

@@ -61,12 +61,18 @@ final class Memories {
      * Forgets agents that never reached their servers, and groups that were never adopted, once they are silent. They would otherwise be
      * listed until this master ends, though nobody runs them any more.
      */
-    void forgetGone(long listeningSinceNanos, long nowNanos) {
+    void forgetGone(ClusterState state, long listeningSinceNanos, long nowNanos) {
         long silenceNanos = Limits.nanos(limits.silenceMillis());
         boolean longEnough = nowNanos - listeningSinceNanos >= GONE_NANOS;
         memories.values().removeIf(memory -> {
             memory.forgetSpeechless(nowNanos - 2 * silenceNanos);
-            return longEnough && memory.group() == null && memory.goneSince(nowNanos - GONE_NANOS);
+            if (memory.group() != null) {
+                return false;
+            }
+            // The agents of a group that has moved are meant to fall silent here.
+            return state.keptElsewhere(memory.name())
+                    ? memory.goneSince(nowNanos - silenceNanos)
+                    : longEnough && memory.goneSince(nowNanos - GONE_NANOS);
         });
     }
 

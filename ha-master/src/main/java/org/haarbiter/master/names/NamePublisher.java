@@ -284,19 +284,6 @@ public final class NamePublisher implements AutoCloseable {
         return provider.name();
     }
 
-    /** The status of each group's names. */
-    public SortedMap<String, NamesStatus> status() {
-        TreeMap<String, NamesStatus> all = new TreeMap<>();
-        synchronized (works) {
-            works.forEach((group, work) -> {
-                if (work.status != null) {
-                    all.put(group, work.status);
-                }
-            });
-        }
-        return all;
-    }
-
     /** The status of one group's names; null before the first attempt to publish them. */
     public @Nullable NamesStatus status(String group) {
         synchronized (works) {

@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.ServerReading;
@@ -62,9 +63,8 @@ class NamePublisherTest {
     void aRefusedUpdateIsTriedUntilItIsTaken() {
         dns.behave(Manner.REFUSES);
         publisher.want(wanted(2, "10.0.0.2"));
-        await("refused", () -> publisher.status().containsKey("orders"));
-        assertThat(publisher.status().values())
-                .singleElement()
+        await("refused", () -> publisher.status("orders") != null);
+        assertThat(publisher.status("orders"))
                 .satisfies(s -> assertThat(s.served()).isFalse())
                 .satisfies(s -> assertThat(s.detail()).isEqualTo(REFUSAL));
 
@@ -128,10 +128,7 @@ class NamePublisherTest {
             }
             held.reads.release(1_000);
             held.updates.release(1_000);
-            await(
-                    "all served",
-                    () -> crowded.status().size() == 104
-                            && crowded.status().values().stream().allMatch(NamePublisher.NamesStatus::served));
+            await("all served", () -> allServed(crowded, "first-", 4) && allServed(crowded, "then-", 100));
             assertThat(held.updated).containsExactly(1, 1, 1, 1, 100);
         }
     }
@@ -152,10 +149,7 @@ class NamePublisherTest {
             hanging.want(wanted("orders", 2, "10.0.0.2"));
             await("updated again", () -> held.dns.addresses("rw.orders").equals(List.of("10.0.0.2")));
             held.reads.release(1_000);
-            await(
-                    "served",
-                    () -> hanging.status().size() == 4
-                            && hanging.status().values().stream().allMatch(NamePublisher.NamesStatus::served));
+            await("served", () -> allServed(hanging, "hanging-", 3) && served(hanging, "orders"));
         }
     }
 
@@ -176,8 +170,17 @@ class NamePublisherTest {
         }
     }
 
+    private static boolean allServed(NamePublisher of, String prefix, int count) {
+        return IntStream.range(0, count).allMatch(i -> served(of, prefix + i));
+    }
+
+    private static boolean served(NamePublisher of, String group) {
+        var status = of.status(group);
+        return status != null && status.served();
+    }
+
     private boolean served(long epoch) {
-        var status = publisher.status().get("orders");
+        var status = publisher.status("orders");
         return status != null && status.served() && status.wanted().epoch() == epoch;
     }
 

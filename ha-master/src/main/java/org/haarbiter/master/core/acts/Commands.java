@@ -55,9 +55,10 @@ public final class Commands {
             return Outcome.refused("a reason is needed (--reason)");
         }
         String group = command.group();
-        if (!group.isEmpty()
-                && !groups.contains(group)
-                && !(command instanceof Command.ExpectGroup || command instanceof Command.ReserveGroup)) {
+        boolean unheardOf = command instanceof Command.ExpectGroup
+                || command instanceof Command.ReserveGroup
+                || (command instanceof Command.ForgetGroup && state.keptElsewhere(group));
+        if (!group.isEmpty() && !groups.contains(group) && !unheardOf) {
             return Outcome.refused("no group '" + group + "' (known: " + String.join(", ", groups) + ")");
         }
         String taken = null;

@@ -9,7 +9,6 @@ import org.haarbiter.master.core.rules.PlannedSwitch;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
-import org.haarbiter.master.core.state.Orders;
 import org.haarbiter.master.core.state.Phase;
 
 /**
@@ -41,12 +40,16 @@ final class MoveCommands {
                     "the primary of group '" + group.name() + "' isn't well (hactl why " + group.name() + ")");
         }
         Group.Maintenance standing = group.maintenance();
-        if (view.pause() != null
-                || !standing.downtimes().isEmpty()
-                || !standing.orders().equals(Orders.NONE)) {
-            return Outcome.refused(
-                    "group '" + group.name() + "' has a pause, a downtime, a fenced member or a scheduled switch,"
-                            + " which wouldn't move with it (end that first: hactl group show " + group.name() + ")");
+        String order = view.pause() != null
+                ? "a pause"
+                : !standing.downtimes().isEmpty()
+                        ? "a downtime"
+                        : !standing.orders().fenced().isEmpty()
+                                ? "a fenced member"
+                                : standing.orders().switchover() != null ? "a scheduled switch" : null;
+        if (order != null) {
+            return Outcome.refused("group '" + group.name() + "' has " + order
+                    + ", which wouldn't move with it (end that first: hactl group show " + group.name() + ")");
         }
         return changed(view, command.to(), group.epoch(), command, "is released to cluster " + command.to());
     }
@@ -66,8 +69,14 @@ final class MoveCommands {
                 "is taken over from cluster " + view.around().keptBy());
     }
 
-    /** Ends a reservation or a release, once the agents report here no more. */
+    /** Calls a move to these masters off. Without one, ends the other cluster's claim, once the agents report here no more. */
     static Outcome forget(View view, Command command) {
+        if (view.around().expected() != null) {
+            return Outcome.accepted(
+                    new MemberEntries.GroupForgotten(view.name(), 0, command.by(), command.reason(), view.wallMillis()),
+                    "the move of group '" + view.name() + "' is called off: it is left to cluster "
+                            + view.around().keptBy());
+        }
         String there = Commands.notGone(view, new TreeSet<>(view.heard().keySet()));
         return there != null
                 ? Outcome.refused("group '" + view.name() + "' is another cluster's, and " + there)

@@ -48,8 +48,8 @@ public final class Adoption {
                 : "not adopted: cluster " + view.around().keptBy() + " keeps it ("
                         + (view.around().expected() == null
                                 ? "take these masters out of its agents' settings"
-                                : "hactl group move " + view.name()
-                                        + " --to CLUSTER --reason ... goes on with its move")
+                                : "it is to move here: hactl group move " + view.name()
+                                        + " --to CLUSTER --reason ... goes on")
                         + ")";
     }
 
