@@ -44,7 +44,7 @@ durability: lossless                # lossless | bounded | available; of groups 
 #     Grafana: https://grafana.example/d/ha-arbiter?var-group={group}
 #     Machine: https://inventory.example/hosts/{member}
 #   clusters:                       # other clusters, whose groups the first page shows too (docs/clusters.md)
-#     east: {masters: ["10.0.1.12:7301", "10.0.2.12:7301", "10.0.3.12:7301"]}
+#     NAME: {masters: ["10.0.1.12:7301", "10.0.2.12:7301", "10.0.3.12:7301"]}
 
 timing:
   profile: normal                   # fast (one LAN, processors to spare) | normal | wide (between regions); the same on agents and masters

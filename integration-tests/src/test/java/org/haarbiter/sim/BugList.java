@@ -19,6 +19,12 @@ final class BugList {
 
     static final List<Bug> USUAL = List.of(
             bug(
+                    "a restarted Redis replica that was far behind is promoted before one that ran on",
+                    master("rules/Outage"),
+                    "if (ranOn != null) {",
+                    "if (ranOn != null && able.isEmpty()) {",
+                    2_000),
+            bug(
                     "a Redis primary that came back without its history opens before its followers are heard",
                     master("rules/Choice"),
                     "if (old != null && !whole && Holders.mayHoldMore(group, sealed)) {",
@@ -117,7 +123,7 @@ final class BugList {
             bug(
                     "the agent takes older goals",
                     agent("Dialogue"),
-                    "                && wish.term() >= term\n"
+                    "                && wish.supersedes(term, present == null ? Long.MAX_VALUE : present.epoch())\n"
                             + "                && (wish.term() > term || answer.sequence() >= answeredSequence)\n"
                             + "                && (present == null || wish.epoch() >= present.epoch());",
                     "                ;",

@@ -176,4 +176,11 @@ public final class AgentMain {
             Runtime.getRuntime().halt(1);
         }
     }
+
+    /** Ends the process after a fault that leaves a server without an agent, so that the stop hook runs. */
+    static void fail(Thread thread, Throwable fault) {
+        LoggerFactory.getLogger(AgentMain.class)
+                .error("a fault in the agent itself, in thread {}: the process ends", thread.getName(), fault);
+        Runtime.getRuntime().halt(1);
+    }
 }

@@ -89,10 +89,7 @@ final class ServedServer {
                     work.run();
                 },
                 name);
-        thread.setUncaughtExceptionHandler((dead, fault) -> {
-            LOG.error("a fault in the agent itself: the process ends, so that the stop hook runs", fault);
-            Runtime.getRuntime().halt(1);
-        });
+        thread.setUncaughtExceptionHandler(AgentMain::fail);
         thread.setDaemon(true);
         thread.start();
     }

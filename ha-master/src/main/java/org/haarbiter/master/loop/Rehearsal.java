@@ -188,7 +188,8 @@ public final class Rehearsal {
                                         GROUP, member, "here", "memory", PositionKind.MYSQL_GTID, endpoint(number)),
                                 new ServerStatus(serverState, "", "boot/" + number, "id-" + number, "1", openEpoch > 0),
                                 new ReplicationStatus(source, source != null, true, position, position, 0, 0),
-                                new Sighting.Epochs(1, 1, sealedEpoch, fencedEpoch, openEpoch),
+                                new Sighting.Epochs(
+                                        1, state.group(GROUP) == null ? 0 : 1, sealedEpoch, fencedEpoch, openEpoch),
                                 new Acknowledgements(2, 1, 0),
                                 new Sighting.Contents(true, false, ""),
                                 100,

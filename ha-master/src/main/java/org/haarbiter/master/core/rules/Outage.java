@@ -78,6 +78,12 @@ final class Outage {
                                     + ", and isn't promoted by itself: " + Suitability.unfit(view, group.member(name))
                                     + Advice.overrides(view));
                 }
+                Heard ranOn = mayHoldMore(view, best, able);
+                if (ranOn != null) {
+                    return new Hold(group.primary() + " came back empty, and it isn't known whether "
+                            + best.sighting().member() + ", which was restarted, has all that "
+                            + ranOn.sighting().member() + " has" + Advice.overrides(view));
+                }
                 return Choice.choose(
                         view,
                         best,
@@ -112,6 +118,23 @@ final class Outage {
             }
         }
         return null;
+    }
+
+    /**
+     * A follower that ran on and may hold more than a restarted one, if losses are bounded; otherwise null. A restart that cost nothing
+     * says nothing of how far behind the server was.
+     */
+    private static @Nullable Heard mayHoldMore(View view, Heard restarted, List<Heard> able) {
+        if (view.adopted().durability() != Durability.BOUNDED
+                || restarted.sighting().fitness().lostMillis() < 0) {
+            return null;
+        }
+        return able.stream()
+                .filter(other -> other.sighting().historyComplete()
+                        && other.sighting().fitness().lostMillis() < 0)
+                .filter(other -> !restarted.received().covers(other.received()))
+                .findFirst()
+                .orElse(null);
     }
 
     private static boolean electable(View view, Heard follower) {
