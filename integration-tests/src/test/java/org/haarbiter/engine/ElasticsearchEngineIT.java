@@ -88,6 +88,8 @@ class ElasticsearchEngineIT {
 
                 engine.fence(ORDER, Patience.NONE);
                 assertThat(await(engine, seen -> !seen.writable()).state()).isEqualTo(ServerState.RUNNING);
+                // A drain that outlasts the lease meets the fence, and finds its work done.
+                engine.drain(ORDER);
                 // Refused where the aliases had stayed open behind the order.
                 engine.promote(new Promotion(2, "", 0), () -> true, ORDER);
                 await(engine, Observation::writable);

@@ -228,7 +228,7 @@ final class Orders {
         // Where it fails, writes are open again.
         looks.watched().openings().begin();
         try {
-            setAliases(settings, rest, false, deadline);
+            closeUnlessFenced(deadline);
             Observation before = looks.watched().last();
             return before == null ? null : before.takingNoWrites();
         } catch (RestProblem e) {
@@ -241,6 +241,17 @@ final class Orders {
             throw new EngineException(aim + ": " + e.getMessage() + "; writes are open again", e);
         } finally {
             looks.watched().openings().end();
+        }
+    }
+
+    /** A drain that outlasts the lease is followed by a fence. Under its block no alias can be changed, and none needs to be. */
+    private void closeUnlessFenced(long deadline) throws RestProblem {
+        try {
+            setAliases(settings, rest, false, deadline);
+        } catch (RestProblem e) {
+            if (e.status() != FORBIDDEN || !now(deadline).readOnly()) {
+                throw e;
+            }
         }
     }
 
