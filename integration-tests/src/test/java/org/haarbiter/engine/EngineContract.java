@@ -21,6 +21,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Following;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.Patience;
 import org.haarbiter.agent.engine.Promotion;
 import org.haarbiter.agent.engine.Surplus;
 import org.haarbiter.lab.Account;
@@ -932,5 +933,17 @@ abstract class EngineContract<S extends DatabaseServer> {
                         seats.get(1).engine.rebuild(old.server.address(), (stage, done, total) -> {}, REBUILD_LIMIT))
                 .isInstanceOf(EngineException.class)
                 .hasMessageContaining("must be fenced");
+    }
+
+    @Test
+    void aDrainThatMeetsAFenceFindsItsWorkDone() throws Exception {
+        seats(1);
+        Seat<S> seat = seats.get(0);
+        seat.engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
+        seat.engine.fence(Seat.LIMIT, Patience.NONE);
+
+        seat.engine.drain(Seat.LIMIT);
+
+        assertThat(seat.look().writable()).isFalse();
     }
 }
