@@ -100,7 +100,7 @@ final class Clusters {
         return named("--cluster", having.get(0));
     }
 
-    static CliException which(String why, List<String> names) {
+    private static CliException which(String why, List<String> names) {
         return new CliException(ExitCode.USAGE, why + ": give --cluster with one of " + String.join(", ", names));
     }
 

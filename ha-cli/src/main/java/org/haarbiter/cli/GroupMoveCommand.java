@@ -107,17 +107,11 @@ final class GroupMoveCommand extends ActCommand {
         Act release = new Act.ReleaseGroup(group, to, view.epoch(), user(), why());
         mustBe(plan(source, release), "cluster " + from);
         checkDns(from, dns(source), dns(target));
-        mustBe(
-                judge(target, new Act.ReserveGroup(group, from, view.epoch(), user(), why()))
-                        .result(),
-                "cluster " + to);
+        tell(target, new Act.ReserveGroup(group, from, view.epoch(), user(), why()));
         List<String> addresses =
                 view.members().stream().map(member -> member.place().address()).toList();
         ExpectedGroup expected = new ExpectedGroup(view.engine(), view.promise().positionKind(), addresses);
-        mustBe(
-                judge(target, new Act.ExpectGroup(group, expected, settings.policy(), user(), why()))
-                        .result(),
-                "cluster " + to);
+        tell(target, new Act.ExpectGroup(group, expected, settings.policy(), user(), why()));
         awaitAdoptable(target);
         List<ClassChange> classes = settings.classes() == null ? List.of() : settings.classes();
         CommandResult released;
@@ -146,10 +140,7 @@ final class GroupMoveCommand extends ActCommand {
         int code = ExitCode.OK;
         for (ClassChange each : classes) {
             try {
-                mustBe(
-                        judge(target, new Act.SetClass(group, each, user(), why()))
-                                .result(),
-                        "cluster " + to);
+                tell(target, new Act.SetClass(group, each, user(), why()));
             } catch (CliException e) {
                 hactl().surroundings()
                         .err()
@@ -233,6 +224,11 @@ final class GroupMoveCommand extends ActCommand {
 
     private static CommandResult plan(AdminClient client, Act act) throws CliException {
         return client.read(client.post("/v1/plans", Acts.write(act)).body(), CommandResult.class);
+    }
+
+    /** Sends an act to the new cluster, which must accept it. */
+    private void tell(AdminClient target, Act act) throws CliException {
+        mustBe(judge(target, act).result(), "cluster " + to);
     }
 
     private static void mustBe(CommandResult accepted, String who) throws CliException {

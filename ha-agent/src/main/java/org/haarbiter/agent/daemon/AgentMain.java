@@ -66,14 +66,15 @@ public final class AgentMain {
             if (hook && leftInGoodOrder()) {
                 return;
             }
-            SettingsFiles files = SettingsFiles.of(file);
+            List<SettingsFiles> all = SettingsFiles.of(file);
+            SettingsFiles files = all.get(0);
             if (check || host) {
                 System.exit(check(files, host));
             }
             if (hook) {
-                System.exit(fence(SettingsFiles.all(file)));
+                System.exit(fence(all));
             }
-            if (SettingsFiles.all(file).size() > 1) {
+            if (all.size() > 1) {
                 LoggerFactory.getLogger(AgentMain.class)
                         .warn("{} isn't read, since {} exists", SettingsFiles.standIn(file), file);
             }

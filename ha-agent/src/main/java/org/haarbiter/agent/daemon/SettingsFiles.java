@@ -21,13 +21,11 @@ record SettingsFiles(Path path) {
 
     private static final String ENDING = ".yaml";
 
-    /** The settings that {@code --config} means. The directory NAME.d stands in for a missing NAME.yaml, so that one unit serves both. */
-    static SettingsFiles of(Path given) {
-        return all(given).get(0);
-    }
-
-    /** The same, and then the directory if it exists beside the file. A process that runs may have been started with either. */
-    static List<SettingsFiles> all(Path given) {
+    /**
+     * The settings that {@code --config} means, and then the directory NAME.d if it exists beside NAME.yaml. The directory stands in for a
+     * missing file, so that one unit serves both. A process that runs may have been started with either.
+     */
+    static List<SettingsFiles> of(Path given) {
         SettingsFiles directory = new SettingsFiles(standIn(given));
         if (!given.toString().endsWith(ENDING) || !directory.many()) {
             return List.of(new SettingsFiles(given));

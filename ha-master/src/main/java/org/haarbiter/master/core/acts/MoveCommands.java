@@ -10,6 +10,7 @@ import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Judges the steps by which a group moves between two clusters. The new cluster reserves it, the old one releases it, and the new one
@@ -39,19 +40,26 @@ final class MoveCommands {
             return Outcome.refused(
                     "the primary of group '" + group.name() + "' isn't well (hactl why " + group.name() + ")");
         }
-        Group.Maintenance standing = group.maintenance();
-        String order = view.pause() != null
-                ? "a pause"
-                : !standing.downtimes().isEmpty()
-                        ? "a downtime"
-                        : !standing.orders().fenced().isEmpty()
-                                ? "a fenced member"
-                                : standing.orders().switchover() != null ? "a scheduled switch" : null;
+        String order = standingOrder(view, group.maintenance());
         if (order != null) {
             return Outcome.refused("group '" + group.name() + "' has " + order
                     + ", which wouldn't move with it (end that first: hactl group show " + group.name() + ")");
         }
         return changed(view, command.to(), group.epoch(), command, "is released to cluster " + command.to());
+    }
+
+    /** An operator's order that the other cluster wouldn't know of; null if there is none. */
+    private static @Nullable String standingOrder(View view, Group.Maintenance standing) {
+        if (view.pause() != null) {
+            return "a pause";
+        }
+        if (!standing.downtimes().isEmpty()) {
+            return "a downtime";
+        }
+        if (!standing.orders().fenced().isEmpty()) {
+            return "a fenced member";
+        }
+        return standing.orders().switchover() != null ? "a scheduled switch" : null;
     }
 
     static Outcome takeOver(View view, Command.TakeOverGroup command) {
