@@ -5,28 +5,42 @@ import {count, given, groupPath, masterMark, moment, span} from './words.js';
 import {acting, close, dialog} from './act.js';
 import {address, closeCopy, copyButton, copyByHand, pageText} from './share.js';
 import {fleet} from './fleet.js';
-import {group} from './group.js';
-import {oneSwitch} from './switch.js';
-import {switches} from './switches.js';
-import {names} from './names.js';
-import {endpoints} from './endpoints.js';
-import {masters} from './masters.js';
-import {drills, reports} from './reports.js';
 import {site, sites} from './sites.js';
 
 const OLD_MILLIS = 3_000;
 const HIDDEN_OLD_MILLIS = 90_000;
 const NEW_LEADER_MILLIS = 60_000;
+/** By then the fleet is painted. */
+const LOAD_MILLIS = 400;
+/** The views that the fleet's page can do without, by the names of their functions. @type {Record<string, (...names: string[]) => unknown>} */
+let later = {};
+let loading = false;
+let unloaded = '';
+
+/** Loads all of them at once, so that they are there when no master answers any more. */
+function loadViews() {
+  if (loading) return;
+  loading = true;
+  Promise.all(['group', 'switch', 'switches', 'names', 'endpoints', 'masters', 'reports'].map(file => import(`./${file}.js`)))
+    .then(files => { later = Object.assign({}, ...files); }, error => { unloaded = error.message; }).then(() => draw());
+}
+
+/** @param {string} name */
+const lazy = name => (...names) => {
+  loadViews();
+  return later[name]?.(...names) ?? (unloaded ? html`<p class="band" role="alert">This view couldn't be loaded: ${unloaded}. <button @click=${() => location.reload()}>Reload</button></p>` : nothing);
+};
+
 /** The views, by their place in the address, each with the key that leads there after a g. */
 const PAGES = {
   '': {name: 'Fleet', key: 'f', show: fleet},
-  switches: {name: 'Switches', key: 's', show: switches},
+  switches: {name: 'Switches', key: 's', show: lazy('switches')},
   sites: {name: 'Sites', key: 'i', show: sites},
-  dns: {name: 'DNS', key: 'd', show: names},
-  endpoints: {name: 'Endpoints', key: 'e', show: endpoints},
-  masters: {name: 'Masters', key: 'm', show: masters},
-  drills: {name: 'Drills', key: 'p', show: drills},
-  reports: {name: 'Reports', key: 'r', show: reports},
+  dns: {name: 'DNS', key: 'd', show: lazy('names')},
+  endpoints: {name: 'Endpoints', key: 'e', show: lazy('endpoints')},
+  masters: {name: 'Masters', key: 'm', show: lazy('masters')},
+  drills: {name: 'Drills', key: 'p', show: lazy('drills')},
+  reports: {name: 'Reports', key: 'r', show: lazy('reports')},
 };
 /** The place in the address, below /console/. */
 const place = () => location.pathname.replace(/^\/console\/?/, '').split('/').filter(Boolean).map(decodeURIComponent);
@@ -48,7 +62,7 @@ let arriving = !place().length && !location.search;
 
 function view() {
   const [page = '', name, part, epoch] = place();
-  if (page === 'groups' && name) return part === 'switches' && epoch ? oneSwitch(name, epoch) : group(name);
+  if (page === 'groups' && name) return part === 'switches' && epoch ? lazy('oneSwitch')(name, epoch) : lazy('group')(name);
   if (page === 'sites' && name) return site(name);
   return Object.hasOwn(PAGES, page) ? PAGES[page].show() : html`<h1>There is no page '${page}'</h1>`;
 }
@@ -257,4 +271,5 @@ document.addEventListener('visibilitychange', () => {
 document.body.textContent = '';
 whenChanged(() => draw());
 setInterval(() => draw(), 1_000);
+setTimeout(loadViews, LOAD_MILLIS);
 draw();

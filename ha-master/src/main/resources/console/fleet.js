@@ -8,7 +8,7 @@ import {STATES, ago, count, course, given, groupPath, moment, problems, rank, si
 
 const ROW = 32;
 const ROWS_IN_SIGHT = 16;
-const ROWS_AROUND = 8;
+const ROWS_AROUND = 6;
 const MOST_CELLS = 2_500;
 const MOST_NEEDY = 5;
 /** So many groups with one cause are one line. */
@@ -39,8 +39,8 @@ const clusters = (status, elsewhere) => elsewhere.length ? html`<section><h2>Clu
 
 /** The problems of the other clusters, and that one can't be seen. @param {any[]} elsewhere */
 const problemsOf = elsewhere => elsewhere.flatMap(({name, asked}) => asked.failures >= 2
-  ? [`the groups of cluster ${name} are missing here: ${asked.error}`]
-  : asked.data?.problems.map(problem => `cluster ${name}: ${problem}`) ?? []);
+  ? [{text: `the groups of cluster ${name} are missing here: ${asked.error}`}]
+  : asked.data?.findings.map(finding => ({...finding, text: `cluster ${name}: ${finding.text}`})) ?? []);
 
 /** @param {any} group @param {string} text */
 const matches = (group, text) => text === group.state
@@ -83,11 +83,11 @@ function causes(groups) {
 function needy(alike) {
   const [first] = alike;
   const mark = html`<span class="state ${first.state}">${stateOf(first.state).mark}</span>`;
-  const sentence = first.problems[0] ?? stateOf(first.state).one;
+  const finding = first.findings[0] ?? {text: stateOf(first.state).one};
   const [site] = first.silentSites ?? [];
-  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(sentence)}</li>`;
+  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(finding)}</li>`;
   return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
-    ${told(`${first.name}, for one: ${sentence}`)}</li>`;
+    ${told({...finding, text: `${first.name}, for one: ${finding.text}`})}</li>`;
 }
 
 /** @param {any} one */
@@ -98,10 +98,17 @@ const lastSwitch = one => html`<li>
   <span class="number ${one.outcome === 'under-way' ? 'state switching' : ''}">${one.outcome === 'under-way' ? `➜ ${span(Math.max(0, picture().data.wallMillis - one.startedWallMillis))}` : took(one)}</span>
   <span class="cause">${one.cause}</span></li>`;
 
+/** Gives a cell its address and title when it is pointed at. A browser takes longer for a thousand links than for the rest of the page. @param {any[]} here */
+const point = here => event => {
+  const group = here[[...event.currentTarget.children].indexOf(event.target)];
+  if (group) Object.assign(event.target, {href: pathOf(group), title: group.name, tabIndex: -1});
+};
+
 /** One cell a group; the sites stand apart. Keyboards and screen readers have the table. @param {any[]} groups */
-const map = groups => [...Map.groupBy(groups, group => group.site)].sort(([a], [b]) => a.localeCompare(b)).map(([site, here]) => html`<section class="site">
+const map = groups => [...Map.groupBy(groups, group => group.site)].sort(([a], [b]) => a < b ? -1 : 1).map(([site, here]) => html`<section class="site">
   <h3>${site ? html`<a href=${sitePath(site)}>${site}</a>` : 'not adopted'} ${here.length}</h3>
-  <div class="map" aria-hidden="true">${here.map(group => html`<a class=${group.state} href=${pathOf(group)} title=${group.name} tabindex="-1" .textContent=${stateOf(group.state).mark}></a>`)}</div></section>`);
+  <div class="map" aria-hidden="true" @pointermove=${point(here)} @pointerdown=${point(here)}>${here.map(group => group.state === 'ok' ? WELL : html`<a class=${group.state}>${stateOf(group.state).mark}</a>`)}</div></section>`);
+const WELL = html`<a></a>`;
 
 /** @param {any} group @param {number} index @param {number} nowMillis */
 const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
@@ -112,8 +119,9 @@ const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-r
 
 /** Only the rows in sight are in the page, however many groups there are. @param {any[]} groups @param {number} nowMillis */
 function rows(groups, nowMillis) {
-  const first = Math.max(0, Math.min(Math.floor(scrolled / ROW), groups.length - ROWS_IN_SIGHT) - ROWS_AROUND);
-  const shown = groups.slice(first, first + ROWS_IN_SIGHT + 2 * ROWS_AROUND);
+  const top = Math.max(0, Math.min(Math.floor(scrolled / ROW), groups.length - ROWS_IN_SIGHT));
+  const first = Math.max(0, top - ROWS_AROUND);
+  const shown = groups.slice(first, top + ROWS_IN_SIGHT + ROWS_AROUND);
   return html`<div class="table" role="table" aria-label="Groups" aria-rowcount=${groups.length + 1}>
     <div role="rowgroup"><div class="row head" role="row">${HEADS.map(head => html`<span role="columnheader">${head}</span>`)}</div></div>
     <div class="window" role="rowgroup" tabindex="0" aria-label="Rows" @scroll=${event => { scrolled = event.target.scrollTop; draw(); }}>
@@ -144,7 +152,7 @@ export function fleet() {
   return html`
     ${headline({groups, wallMillis: status.wallMillis})}
     <div class="title">${counts(groups, text)}<p class="acts">${links({})}${button(status.pause ? 'resume' : 'pause', {}, `${status.pause ? 'Resume' : 'Pause'} ${elsewhere.length ? `cluster ${status.cluster}` : 'the fleet'}`)}</p></div>
-    ${problems([...status.problems, ...problemsOf(elsewhere)])}
+    ${problems([...status.findings, ...problemsOf(elsewhere)])}
     ${clusters(status, elsewhere)}
     <div class="two">
       <section><h2>Needs a person</h2><ul class="list needy">

@@ -56,7 +56,7 @@ function ofMember(group, member) {
   const about = {group: group.name, member: member.name, epoch: group.epoch};
   if (member.role === 'primary' && group.phase === 'steady') return nothing;
   const replica = group.epoch && !['primary', 'none'].includes(member.role);
-  const workedOn = advises(group.problems, `downtime ${group.name} ${member.name} --end`);
+  const workedOn = advises(group.findings, `downtime ${group.name} ${member.name} --end`);
   return html`<details class="more"><summary aria-label="Acts on ${member.name}">Acts</summary><div>${button('promote', about)}${replica ? html`
     ${button(workedOn ? 'end-downtime' : 'start-downtime', about)}${button(member.role === 'fenced' ? 'unfence' : 'fence', about)}${button('rebuild', about)}${button('remove-member', about)}` : nothing}</div></details>`;
 }
@@ -81,7 +81,7 @@ function acts(one, why) {
   const about = {group: one.name, epoch: one.epoch};
   return html`<div class="title"><p class="acts">${button('switchover', about)}${one.scheduled ? button('cancel-switchover', about) : nothing}
     ${one.pause ? button('resume', ofPause(one.pause.scope)) : button('pause', about)}${button('drill', about)}
-    ${advises([...one.problems, ...why?.protections ?? []], 'ack') ? button('ack', about) : nothing}${links({group: one.name})}</p>
+    ${advises([...one.findings, ...why?.protectionFindings ?? []], `ack ${one.name}`) ? button('ack', about) : nothing}${links({group: one.name})}</p>
     <p class="acts">${one.settings?.policy.drills === 'kill' ? button('drill-kill', about) : nothing}${button('failover', about)}</p></div>`;
 }
 
@@ -126,14 +126,14 @@ export function group(name) {
     <p class="summary">${why?.summary}</p>
     ${one.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', one.epoch)}>For ${span(one.phaseMillis)}</a>: ${one.phaseDetail}</p>` : nothing}
     ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.atWallMillis, 'day')} UTC by ${one.scheduled.by}: ${one.scheduled.reason}</p>` : nothing}
-    ${problems(one.problems)}
+    ${problems(one.findings)}
     ${one.epoch ? acts(one, why) : one.expected ? html`<p class="acts">${button('forget-group', {group: name})}</p>` : nothing}
     ${one.members.length ? html`<div class="wide" tabindex="0" role="region" aria-label="Topology">${topology(one.members)}</div>` : nothing}
     ${members(one)}
     <div class="two">
       <section><h2>What it could bear now</h2><ul class="list">
         <li>${proved ? `last proved ${ago(proved.wallMillis, nowMillis)}, in ${span(proved.durationMillis)}` : 'no switch of the last year proves that another member can take over'}</li>
-        ${why?.protections.map(each => html`<li>${told(each)}</li>`)}</ul></section>
+        ${why?.protectionFindings.map(each => html`<li>${told(each)}</li>`)}</ul></section>
       <section>${switches(name, log)}<h2>DNS names</h2>${groupNames(one.names)}${one.settings ? settings(one) : nothing}</section></div>
     <details><summary>What each rule says now</summary>
       ${table('Rules', ['Rule', 'Says', '~Because'], why?.rules.map(rule => [html`<span title=${rule.does}>${rule.rule}</span>`, rule.outcome, rule.sentence]) ?? [])}</details>`;

@@ -24,6 +24,6 @@ export function masters() {
   return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${leads ? html`${view.leader} leads <small>${view.leadsSinceWallMillis ? html`since ${moment(view.leadsSinceWallMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
       <p class="acts">${button('add-master', {})}</p></div>
     <p class="summary">${spare < 0 ? 'Too few masters reach each other.' : spare ? `${spare} more may be lost before switches stop.` : 'With one more lost no switch could happen.'}</p>
-    ${problems(view.problems)}
+    ${problems(view.findings)}
     ${table('Masters', ['Master', 'State', '#Log applied', 'Certificate ends', 'For masters', 'For agents', 'For people', 'Acts'], view.masters.map(master => row(master, view)))}`;
 }

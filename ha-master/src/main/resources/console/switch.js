@@ -88,7 +88,7 @@ export function oneSwitch(group, epoch) {
     ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${line.proved ? ` The switch before took ${span(line.proved.durationMillis)}.` : ''}</p>` : nothing}
     <dl><dt>When</dt><dd>${moment(one.startedWallMillis, 'day')} UTC</dd><dt>Decided by</dt><dd>${one.by}</dd><dt>DNS</dt><dd>${one.names}</dd></dl>
     <p class="acts">${copyButton('Copy as Markdown', () => markdown(one))} ${line ? button('note', about) : nothing}
-      ${advises(why?.protections ?? [], 'ack') ? button('ack', about) : nothing}${links({group})}</p>
+      ${advises(why?.protectionFindings ?? [], `ack ${group}`) ? button('ack', about) : nothing}${links({group})}</p>
     ${timeline(bars(one, running))}
     <div class="two">
       ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence))}</section>` : nothing}

@@ -55,28 +55,15 @@ export function moment(ms, how = 'time') {
   return html`<time datetime=${at} @mouseenter=${event => { event.target.title = `here: ${new Date(ms).toLocaleString()}`; }}>${text}</time>`;
 }
 
-/** The arbiter's sentences end with what to do, in brackets. @param {string} sentence */
-function parts(sentence) {
-  let depth = 0;
-  for (let at = sentence.endsWith(')') ? sentence.length - 1 : 0; at > 0; at--) {
-    depth += sentence[at] === ')' ? 1 : sentence[at] === '(' ? -1 : 0;
-    if (!depth) return sentence[at - 1] === ' ' ? [sentence.slice(0, at - 1), sentence.slice(at + 1, -1)] : [sentence];
-  }
-  return [sentence];
-}
+/** A sentence of the arbiter, with what to do apart. @param {{text: string, todo?: string}} finding */
+export const told = ({text, todo}) => html`<span class="what">${text}</span> ${todo ? html`<span class="todo">${todo}</span>` : nothing}`;
 
-/** A sentence, with what to do apart. @param {string} sentence */
-export function told(sentence) {
-  const [what, todo] = parts(sentence);
-  return html`<span class="what">${what}</span> ${todo ? html`<span class="todo">${todo}</span>` : nothing}`;
-}
+/** Whether the arbiter advises this act, in hactl's words. @param {{act: string}[]} findings @param {string} act */
+export const advises = (findings, act) => findings.some(each => each.act === act);
 
-/** Whether one of the arbiter's sentences advises this command of hactl. @param {string[]} sentences @param {string} command */
-export const advises = (sentences, command) => sentences.some(each => each.includes(`hactl ${command} `));
-
-/** @param {string[]} sentences */
-export const problems = sentences => sentences.length
-  ? html`<ul class="problems">${sentences.map(each => html`<li>${told(each)}</li>`)}</ul>`
+/** @param {{text: string, todo?: string}[]} findings */
+export const problems = findings => findings.length
+  ? html`<ul class="problems">${findings.map(each => html`<li>${told(each)}</li>`)}</ul>`
   : nothing;
 
 /** @param {string} name @param {...(string | number)} more */

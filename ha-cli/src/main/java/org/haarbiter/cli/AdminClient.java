@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.zip.GZIPInputStream;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocketFactory;
@@ -290,6 +291,7 @@ final class AdminClient {
             connection.setReadTimeout(remainingMillis);
             connection.setInstanceFollowRedirects(false);
             connection.setRequestMethod(method);
+            connection.setRequestProperty("Accept-Encoding", "gzip");
             boolean acts = method.equals("POST");
             byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
             if (acts) {
@@ -311,10 +313,12 @@ final class AdminClient {
             if (in == null) {
                 return new Answer(status, "");
             }
-            try (in) {
+            try (in;
+                    InputStream plain = "gzip".equals(connection.getContentEncoding()) ? new GZIPInputStream(in) : in) {
                 // It goes to a terminal as it is.
                 return new Answer(
-                        status, Printable.lines(new String(in.readNBytes(ANSWER_LIMIT_BYTES), StandardCharsets.UTF_8)));
+                        status,
+                        Printable.lines(new String(plain.readNBytes(ANSWER_LIMIT_BYTES), StandardCharsets.UTF_8)));
             }
         } catch (ConnectException e) {
             throw new NotReachedException(master + " refuses connections", false);

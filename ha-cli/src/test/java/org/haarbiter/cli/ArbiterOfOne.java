@@ -37,6 +37,7 @@ import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.master.admin.ConsoleSettings;
+import org.haarbiter.master.admin.GroupLines;
 import org.haarbiter.master.admin.MasterFacts;
 import org.haarbiter.master.admin.Requests;
 import org.haarbiter.master.admin.SiteReading;
@@ -116,6 +117,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
         boolean obeys = true;
         boolean heard = true;
         int transactions = 100;
+        long lagMillis;
         int acknowledgersRequired;
         long sealedEpoch;
         long fencedEpoch;
@@ -166,7 +168,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                                     follows,
                                     HISTORY + transactions,
                                     HISTORY + transactions,
-                                    0,
+                                    lagMillis,
                                     follows ? 10 : -1),
                             new Sighting.Epochs(term, 0, sealedEpoch, fencedEpoch, openEpoch),
                             new Acknowledgements(writable ? replicas : 0, acknowledgersRequired, 0),
@@ -182,6 +184,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
 
     private final Arbiter arbiter = new Arbiter(LIMITS, Masters.ALONE, System.nanoTime());
     private final TreeMap<String, Server> servers = new TreeMap<>();
+    private final GroupLines lines = new GroupLines();
     private final AdminServer http;
 
     /** Who may do what. */
@@ -388,8 +391,9 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                     arbiter,
                     facts,
                     arbiter.groups().stream()
-                            .map(name -> Views.summary(arbiter, facts, name, now, System.currentTimeMillis()))
+                            .map(name -> lines.of(arbiter, facts, name, now, System.currentTimeMillis()))
                             .toList(),
+                    SiteReading.summaries(state),
                     now,
                     System.currentTimeMillis());
         });

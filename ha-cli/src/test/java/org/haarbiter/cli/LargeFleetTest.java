@@ -4,7 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import org.haarbiter.admin.Finding;
+import org.haarbiter.admin.GroupSummary;
+import org.haarbiter.master.admin.GroupLines;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
@@ -49,6 +53,37 @@ class LargeFleetTest {
             assertThat(heap / GROUPS).as("bytes a group").isLessThan(100_000);
             assertThat(least).as("ms for %s groups", GROUPS).isLessThan(5_000);
         }
+    }
+
+    @Test
+    void theKeptLineOfAQuietGroupHidesNoProblem() throws Exception {
+        try (ArbiterOfOne arbiter = new ArbiterOfOne()) {
+            for (int i = 0; i <= GroupLines.FEW; i++) {
+                arbiter.addGroup("g%04d".formatted(i), i, MEMBERS);
+            }
+            arbiter.settle();
+            assertThat(unwell(arbiter)).isEmpty();
+            assertThat(unwell(arbiter)).isEmpty();
+
+            arbiter.server("g0001/db-2").lagMillis = 700;
+            assertThat(arbiter.status(false).get().groups().get(1).health().maxLagMillis())
+                    .isEqualTo(700);
+            arbiter.server("g0001/db-2").lagMillis = 20_000;
+            arbiter.server("g0002/db-3").problems = List.of("its disk is full (make room)");
+            assertThat(unwell(arbiter)).containsExactly("g0001", "g0002");
+            assertThat(arbiter.status(false).get().groups().get(2).findings())
+                    .containsExactly(new Finding("db-3: its disk is full", "make room", ""));
+
+            arbiter.dnsProblem = "no answer";
+            assertThat(unwell(arbiter)).hasSize(GroupLines.FEW + 1);
+        }
+    }
+
+    private static List<String> unwell(ArbiterOfOne arbiter) throws Exception {
+        return arbiter.status(false).get().groups().stream()
+                .filter(group -> !group.state().equals("ok"))
+                .map(GroupSummary::name)
+                .toList();
     }
 
     private static long heapBytes() {

@@ -19,7 +19,8 @@ public record EndpointGroupView(
         EndpointsChange settings,
         List<EndpointView> endpoints,
         SortedMap<String, SortedMap<String, Integer>> shares,
-        List<String> problems) {
+        List<String> problems)
+        implements WithProblems {
 
     /** Copies the collections. */
     public EndpointGroupView {

@@ -32,7 +32,8 @@ public record GroupSummary(
         List<String> problems,
         @Nullable ScheduledView scheduled,
         @JsonUnwrapped Terms terms,
-        WhyView.@Nullable Proof proved) {
+        WhyView.@Nullable Proof proved)
+        implements WithProblems {
     /** Copies the lists. */
     public GroupSummary {
         awaited = List.copyOf(awaited);
@@ -75,5 +76,12 @@ public record GroupSummary(
     /** See {@link Writer#primary}. */
     public String primary() {
         return writer.primary();
+    }
+
+    /** A copy with another lag, in ms, and another proof. */
+    public GroupSummary with(long maxLagMillis, WhyView.@Nullable Proof proof) {
+        Health other = new Health(health.members(), health.healthyMembers(), maxLagMillis, health.silentSites());
+        return new GroupSummary(
+                name, engine, state, writer, epoch, other, names, awaited, problems, scheduled, terms, proof);
     }
 }

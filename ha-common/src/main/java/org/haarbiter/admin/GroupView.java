@@ -30,7 +30,8 @@ public record GroupView(
         List<MemberView> members,
         NamesView names,
         List<String> problems,
-        @Nullable ReadinessView readiness) {
+        @Nullable ReadinessView readiness)
+        implements WithProblems {
     /** Copies the lists. */
     public GroupView {
         members = List.copyOf(members);

@@ -23,7 +23,8 @@ public record MastersView(
         long appliedIndex,
         List<MasterView> masters,
         @JsonUnwrapped Dates dates,
-        List<String> problems) {
+        List<String> problems)
+        implements WithProblems {
     /** Copies the lists. */
     public MastersView {
         masters = List.copyOf(masters);

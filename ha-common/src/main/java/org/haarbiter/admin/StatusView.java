@@ -29,7 +29,8 @@ public record StatusView(
         long wallMillis,
         List<GroupSummary> groups,
         List<SiteSummary> sites,
-        List<String> problems) {
+        List<String> problems)
+        implements WithProblems {
     /** Copies the lists. */
     public StatusView {
         masters = List.copyOf(masters);

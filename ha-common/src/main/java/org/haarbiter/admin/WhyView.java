@@ -1,5 +1,6 @@
 package org.haarbiter.admin;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,13 +24,20 @@ public record WhyView(
         List<String> figures,
         List<String> problems,
         @Nullable Proof proved,
-        List<RuleView> rules) {
+        List<RuleView> rules)
+        implements WithProblems {
     /** Copies the lists. */
     public WhyView {
         protections = List.copyOf(protections);
         figures = List.copyOf(figures);
         problems = List.copyOf(problems);
         rules = List.copyOf(rules);
+    }
+
+    /** The {@link #protections} in parts, in the same order. */
+    @JsonProperty(access = JsonProperty.Access.READ_ONLY)
+    public List<Finding> protectionFindings() {
+        return Finding.of(protections);
     }
 
     /** A copy with the proof that the switch log gives. */

@@ -24,6 +24,8 @@ public final class FleetBench implements Callable<Integer> {
 
     private static final int ROUNDS = 3;
     private static final String HEARTBEATS = "ha_heartbeats_total";
+    private static final String QUESTIONS = "ha_question_seconds_count";
+    private static final String SHORT_QUESTIONS = "ha_question_seconds_bucket{le=\"0.005\",}";
 
     /** No part of a second, so that kills fall into every part of a picture. */
     private static final int KILL_GAP_MILLIS = 370;
@@ -116,6 +118,8 @@ public final class FleetBench implements Callable<Integer> {
         double[][] outages = new double[crowds.length][ROUNDS * runs];
         double[] processorSeconds = new double[crowds.length];
         double[] wallSeconds = new double[crowds.length];
+        double questions = fleet.metric(1, QUESTIONS);
+        double longQuestions = questions - fleet.metric(1, SHORT_QUESTIONS);
         int group = 0;
         for (int round = 0; round < ROUNDS; round++) {
             for (int crowd = 0; crowd < crowds.length; crowd++) {
@@ -145,6 +149,11 @@ public final class FleetBench implements Callable<Integer> {
                             crowds[crowd],
                             100 * processorSeconds[crowd] / wallSeconds[crowd]));
         }
+        System.out.printf(
+                Locale.ROOT,
+                "questions held the thread that decides %.0f times, %.0f times for more than 5 ms%n",
+                fleet.metric(1, QUESTIONS) - questions,
+                fleet.metric(1, QUESTIONS) - fleet.metric(1, SHORT_QUESTIONS) - longQuestions);
     }
 
     private Map<String, Object> measureMasters(LargeFleet fleet) throws IOException, InterruptedException {

@@ -32,17 +32,14 @@ final class Watchers implements AutoCloseable {
             String master = "http://" + masters.get(i % masters.size());
             List<String> paths = i % 2 == 0 ? console : HACTL;
             var unused = thread.scheduleAtFixedRate(
-                    () -> paths.forEach(path -> look(master + path, paths.equals(console))),
-                    1_000L * i / many,
-                    1_000,
-                    TimeUnit.MILLISECONDS);
+                    () -> paths.forEach(path -> look(master + path)), 1_000L * i / many, 1_000, TimeUnit.MILLISECONDS);
         }
     }
 
-    private void look(String address, boolean packed) {
+    private void look(String address) {
         HttpRequest request = HttpRequest.newBuilder(URI.create(address))
                 .header("X-HA-Relay", "1")
-                .header("Accept-Encoding", packed ? "gzip" : "identity")
+                .header("Accept-Encoding", "gzip")
                 .timeout(LIMIT)
                 .build();
         var unused = client.sendAsync(request, HttpResponse.BodyHandlers.discarding())

@@ -5,6 +5,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.lab.Host;
 import org.haarbiter.settings.SettingsReader;
 import org.haarbiter.settings.Timing;
@@ -20,7 +22,7 @@ class ConsolePictures {
     private static final Path PICTURES = Path.of("target", "console");
     private static final String CONSOLE =
             "http://" + LoopbackMasters.host(1) + ":" + LoopbackMasters.ADMIN + "/console/";
-    private static final int LOADS = 9;
+    private static final int LOADS = 15;
 
     /** Thousands of heartbeats a second would take the processors that the browser is measured on. */
     private static final String SELDOM =
@@ -94,6 +96,8 @@ class ConsolePictures {
         for (int i = 0; i < LOADS; i++) {
             browser.open("about:blank");
             browser.forgetFiles();
+            // Nobody has looked lately, and the last page has ended.
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1_300));
             browser.open(CONSOLE);
             millis[i] = ((Number)
                             Objects.requireNonNull(

@@ -10,6 +10,7 @@ import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.cookie.ServerCookieDecoder;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
@@ -248,6 +249,10 @@ public final class AdminServer implements AutoCloseable {
         }
         String method = request.method();
         if (consoleSettings.enabled() && ConsoleFiles.serves(path, request)) {
+            if (path.equals(ConsoleFiles.ROOT)) {
+                // The picture is made while the browser loads the page. If it fails, the page's own question says why.
+                var unused = backend.status(false).thenAccept(this::packed);
+            }
             return method.equals("GET") || method.equals("HEAD")
                     ? console.answer(path, request)
                     : wrongMethod(method, path, "GET");
@@ -486,11 +491,15 @@ public final class AdminServer implements AutoCloseable {
                 List.copyOf(consoleSettings.clusters().keySet()));
     }
 
-    /** All callers get the same picture for up to a second: it is written and packed once. */
-    private synchronized Packed packed(StatusView status) throws JsonProcessingException {
+    /** The picture as it is sent, packed once for all callers. */
+    private synchronized Packed packed(StatusView status) {
         Map.Entry<StatusView, Packed> last = picture;
         if (last == null || !last.getKey().equals(status)) {
-            last = Map.entry(status, Packed.of(JSON, json.writeValueAsBytes(status)));
+            try {
+                last = Map.entry(status, Packed.of(JSON, json.writeValueAsBytes(status)));
+            } catch (JsonProcessingException e) {
+                throw new UncheckedIOException(e);
+            }
             picture = last;
         }
         return last.getValue();

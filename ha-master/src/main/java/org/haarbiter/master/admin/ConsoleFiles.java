@@ -17,7 +17,7 @@ import org.haarbiter.http.HttpPort.Request;
  * The files reveal nothing about the fleet, so anybody may fetch them. Thread-safe.
  */
 final class ConsoleFiles {
-    private static final String ROOT = "/console/";
+    static final String ROOT = "/console/";
     private static final String PAGE = "index.html";
     private static final String LIBRARY = "lit-html.js";
 

@@ -173,6 +173,27 @@ final class GroupReading {
                 facts.proofs().apply(name));
     }
 
+    /**
+     * The line of a group that was well, and has had no news since, with the present lag and proof.
+     *
+     * @return null if the group must be read anew, since it may no longer be well
+     */
+    static @Nullable GroupSummary again(GroupSummary well, Arbiter arbiter, MasterFacts facts) {
+        Group group = arbiter.state().group(well.name());
+        if (group == null
+                || !facts.groupProblems().getOrDefault(well.name(), List.of()).isEmpty()
+                || !names(group, facts).state().equals(well.names())) {
+            return null;
+        }
+        long lag = -1;
+        for (Heard last : arbiter.heardOf(well.name()).values()) {
+            if (!last.sighting().member().equals(group.primary())) {
+                lag = Math.max(lag, last.sighting().lagMillis());
+            }
+        }
+        return lag >= LAGGING_MILLIS ? null : well.with(lag, facts.proofs().apply(well.name()));
+    }
+
     private List<String> silentSites() {
         TreeMap<String, Boolean> silent = new TreeMap<>();
         members.forEach(

@@ -83,7 +83,7 @@ public final class SiteReading {
     }
 
     /** The summaries of the sites that have members. */
-    static List<SiteSummary> summaries(ClusterState state) {
+    public static List<SiteSummary> summaries(ClusterState state) {
         TreeMap<String, Integer> members = new TreeMap<>();
         TreeMap<String, Integer> primaries = new TreeMap<>();
         for (Group group : state.groups().values()) {

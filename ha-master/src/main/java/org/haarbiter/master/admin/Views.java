@@ -21,6 +21,7 @@ import org.haarbiter.admin.NamesView;
 import org.haarbiter.admin.PauseView;
 import org.haarbiter.admin.PlanView;
 import org.haarbiter.admin.ReportView;
+import org.haarbiter.admin.SiteSummary;
 import org.haarbiter.admin.StatusView;
 import org.haarbiter.admin.WhyView;
 import org.haarbiter.dns.ServerReading;
@@ -43,15 +44,14 @@ import org.jspecify.annotations.Nullable;
 public final class Views {
     private Views() {}
 
-    /** A group in one line. */
-    public static GroupSummary summary(
-            Arbiter arbiter, MasterFacts facts, String name, long nowNanos, long wallMillis) {
-        return new GroupReading(arbiter, facts, name, nowNanos, wallMillis).summary();
-    }
-
     /** The fleet, with these lines of its groups. */
     public static StatusView status(
-            Arbiter arbiter, MasterFacts facts, List<GroupSummary> groups, long nowNanos, long wallMillis) {
+            Arbiter arbiter,
+            MasterFacts facts,
+            List<GroupSummary> groups,
+            List<SiteSummary> sites,
+            long nowNanos,
+            long wallMillis) {
         List<String> problems = mastersProblems(facts);
         problems.addAll(facts.fleetProblems());
         problems.addAll(arbiter.fleetSentences());
@@ -81,7 +81,7 @@ public final class Views {
                 pause(pause, "--fleet"),
                 wallMillis,
                 groups,
-                SiteReading.summaries(arbiter.state()),
+                sites,
                 problems.stream().map(problem -> OneLine.of(problem, 0)).toList());
     }
 

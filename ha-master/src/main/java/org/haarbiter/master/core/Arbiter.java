@@ -409,7 +409,7 @@ public final class Arbiter {
     }
 
     /** True if the group has had no news since before the given time; see {@link Attention#quietSince}. */
-    boolean quietSince(String group, long nanos) {
+    public boolean quietSince(String group, long nanos) {
         GroupMemory memory = memories.get(group);
         return memory != null && memory.attention().quietSince(nanos);
     }

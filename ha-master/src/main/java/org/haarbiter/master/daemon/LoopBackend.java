@@ -30,11 +30,13 @@ import org.haarbiter.admin.MastersView;
 import org.haarbiter.admin.NamesView;
 import org.haarbiter.admin.PlanView;
 import org.haarbiter.admin.ReportView;
+import org.haarbiter.admin.SiteSummary;
 import org.haarbiter.admin.SiteView;
 import org.haarbiter.admin.StatusView;
 import org.haarbiter.admin.WhyView;
 import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
+import org.haarbiter.master.admin.GroupLines;
 import org.haarbiter.master.admin.MasterFacts;
 import org.haarbiter.master.admin.Requests;
 import org.haarbiter.master.admin.SiteReading;
@@ -68,6 +70,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private final MasterSettings settings;
     private final MasterChanges changes;
     private final Proofs proofs;
+    private final GroupLines lines = new GroupLines();
     private final Picture<StatusView> fleet;
     private final ConcurrentHashMap<String, Picture<SiteView>> sites = new ConcurrentHashMap<>();
 
@@ -96,6 +99,36 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         files.allowCoreThreadTimeOut(true);
         this.proofs = new Proofs(node.history());
         this.fleet = new Picture<>(node.loop(), this::drawFleet, pictures);
+        Picture<Boolean> renewal = new Picture<>(node.loop(), this::renewLines, pictures);
+        // One that fails finds the master overloaded. The next picture then reads the groups itself.
+        var unused = pictures.scheduleWithFixedDelay(
+                () -> node.loop().look(GroupLines::kept).thenAccept(kept -> {
+                    if (kept) {
+                        var unusedRenewal = renewal.get();
+                    }
+                }),
+                GroupLines.RENEW_SECONDS,
+                GroupLines.RENEW_SECONDS,
+                TimeUnit.SECONDS);
+    }
+
+    /** Reads every group anew, also while nobody looks: the first who does mustn't wait for that. */
+    private Picture.Drawing<Boolean> renewLines(long term) {
+        MasterFacts facts = facts(term);
+        return new Picture.Drawing<>() {
+            @Override
+            public void add(Arbiter arbiter, String group, long nowNanos, long wallMillis) {
+                if (arbiter.knows(group)) {
+                    var unused = lines.renew(arbiter, facts, group, nowNanos, wallMillis);
+                }
+            }
+
+            @Override
+            public Boolean whole(Arbiter arbiter, long nowNanos, long wallMillis) {
+                lines.keepKnown(arbiter);
+                return true;
+            }
+        };
     }
 
     /** A question to the arbiter on its own thread. */
@@ -136,17 +169,18 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                     .join();
         }
         List<GroupSummary> groups = new ArrayList<>();
+        List<SiteSummary> summaries = SiteReading.summaries(state);
         return new Picture.Drawing<>() {
             @Override
             public void add(Arbiter arbiter, String group, long nowNanos, long wallMillis) {
                 if (arbiter.knows(group)) {
-                    groups.add(Views.summary(arbiter, facts, group, nowNanos, wallMillis));
+                    groups.add(lines.of(arbiter, facts, group, nowNanos, wallMillis));
                 }
             }
 
             @Override
             public StatusView whole(Arbiter arbiter, long nowNanos, long wallMillis) {
-                return Views.status(arbiter, facts, groups, nowNanos, wallMillis);
+                return Views.status(arbiter, facts, groups, summaries, nowNanos, wallMillis);
             }
         };
     }

@@ -36,6 +36,7 @@ final class MasterMetrics {
     private final Counter switches;
     private final Counter refused;
     private final Histogram phases;
+    private final Histogram questions;
     private final Gauge endpointHealthy;
     private final Gauge endpointShareLimited;
     private final Counter dropped;
@@ -136,6 +137,11 @@ final class MasterMetrics {
                         "1 while so many primaries are silent at once that the leader suspects itself, otherwise 0")
                 .register(registry);
         waiting = Gauge.build("ha_switches_waiting", "groups that wait for their turn to switch; 0 but on the leader")
+                .register(registry);
+        questions = Histogram.build(
+                        "ha_question_seconds",
+                        "how long questions of hactl, the console and other observers held the thread that decides, each time")
+                .buckets(0.001, 0.0025, 0.005, 0.01, 0.025, 0.1)
                 .register(registry);
         phases = Histogram.build("ha_switch_phase_seconds", "duration of each phase of a switch, as the leader saw it")
                 .labelNames("phase")
@@ -299,5 +305,9 @@ final class MasterMetrics {
     /** Removes the DNS metric of a group whose names are no longer kept. */
     void forgetNames(String group) {
         dnsPending.remove(group);
+    }
+
+    void questioned(long nanos) {
+        questions.observe(nanos / 1e9);
     }
 }

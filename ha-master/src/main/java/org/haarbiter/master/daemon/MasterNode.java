@@ -842,6 +842,11 @@ public final class MasterNode implements AutoCloseable {
         }
 
         @Override
+        public void questioned(long nanos) {
+            metrics.questioned(nanos);
+        }
+
+        @Override
         public void refused(Heartbeat heartbeat, String sentence) {
             metrics.refusedHeartbeat();
             String key =

@@ -1,6 +1,7 @@
 package org.haarbiter.master.daemon;
 
 import java.util.Iterator;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
@@ -13,16 +14,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An answer about all groups, built once for all callers that ask at the same time. It is built in pieces, and the arbiter decides
- * between them. A caller gets what was true at the call, or later. But if the log hasn't advanced, the answer may be up to a second old.
- * For any thread.
+ * between them. It is made once a second. Only an entry in the log brings the next one sooner, so that whoever has acted
+ * sees the act. For any thread.
  *
  * @param <T> the answer
  */
 final class Picture<T> {
     /** The longest that a decision waits for a piece. In a storm one piece is made between two rounds of decisions, so smaller ones starve. */
-    private static final long PIECE_NANOS = 3_000_000;
+    private static final long PIECE_NANOS = 2_000_000;
 
-    /** A picture takes at most one part in this many of the arbiter's thread, or is made once a second, however many callers ask. */
+    /** Pictures that entries bring sooner take at most one part in this many of the arbiter's thread. */
     private static final int SHARE = 20;
 
     private static final long LONGEST_GAP_NANOS = 1_000_000_000;
@@ -45,6 +46,7 @@ final class Picture<T> {
     // Guarded by this.
     private @Nullable Made<T> made;
     private @Nullable CompletableFuture<T> next;
+    private @Nullable Making underWay;
     private boolean making;
     private long gapNanos;
     private long lastNanos = Ticker.SYSTEM.nanos() - LONGEST_GAP_NANOS;
@@ -65,9 +67,13 @@ final class Picture<T> {
     synchronized CompletableFuture<T> get() {
         Made<T> last = made;
         if (last != null
-                && Ticker.SYSTEM.nanos() - last.beganNanos() < gapNanos
+                && Ticker.SYSTEM.nanos() - last.beganNanos() < LONGEST_GAP_NANOS
                 && last.index() == loop.appliedIndex()) {
             return CompletableFuture.completedFuture(last.view());
+        }
+        Making begun = underWay;
+        if (begun != null && begun.index == loop.appliedIndex()) {
+            return begun.wanted.copy();
         }
         CompletableFuture<T> wanted = next;
         if (wanted == null) {
@@ -120,15 +126,12 @@ final class Picture<T> {
     }
 
     private void make() {
-        CompletableFuture<T> wanted;
+        Making one;
         synchronized (this) {
-            wanted = next;
+            one = new Making(Objects.requireNonNull(next));
+            underWay = one;
             next = null;
         }
-        if (wanted == null) {
-            return;
-        }
-        Making one = new Making(wanted);
         record Beginning(long term, Iterator<String> names) {}
 
         var unused = loop.look(arbiter ->
@@ -145,6 +148,7 @@ final class Picture<T> {
             lastNanos = one.beganNanos;
             gapNanos = Math.min(LONGEST_GAP_NANOS, SHARE * one.tookNanos);
             making = false;
+            underWay = null;
             if (next != null) {
                 begin();
             }

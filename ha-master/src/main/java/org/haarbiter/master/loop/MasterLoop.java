@@ -91,6 +91,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         /** Called at each tick of the loop; the observer may read the arbiter. */
         void tick(Arbiter arbiter, long nowNanos);
 
+        /** Questions of observers have held the loop for this long, in ns. No decision has waited longer for them. */
+        default void questioned(long nanos) {}
+
         /** A heartbeat wasn't believed. */
         void refused(Heartbeat heartbeat, String sentence);
 
@@ -166,7 +169,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         this.ticker = ticker;
         this.wallMillis = wallMillis;
         this.observer = observer;
-        this.questions = new Questions(ticker);
+        this.questions = new Questions(ticker, observer::questioned);
         this.nextTickNanos = ticker.nanos();
         this.thread = new Thread(this::run, "master-loop");
     }

@@ -3,6 +3,7 @@ package org.haarbiter.master.loop;
 import java.util.ArrayDeque;
 import java.util.concurrent.Semaphore;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import org.haarbiter.time.Ticker;
 
@@ -20,9 +21,12 @@ final class Questions {
     private final Semaphore room = new Semaphore(MOST);
     private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
     private final Ticker ticker;
+    private final LongConsumer took;
     private long nextNanos;
 
-    Questions(Ticker ticker) {
+    /** Holds no question yet. {@code took} is told how long each turn of answers has held the thread, in ns. */
+    Questions(Ticker ticker, LongConsumer took) {
+        this.took = took;
         this.ticker = ticker;
         this.nextNanos = ticker.nanos();
     }
@@ -58,6 +62,9 @@ final class Questions {
             long now = ticker.nanos();
             nextNanos = now + (now - began);
             question = idle.getAsBoolean() && now - began < PIECE_NANOS ? waiting.poll() : null;
+            if (question == null) {
+                took.accept(now - began);
+            }
         }
     }
 }

@@ -11,8 +11,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.admin.MastersView;
+import org.haarbiter.master.admin.GroupLines;
 import org.haarbiter.master.admin.MasterFacts;
-import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.Blocking;
@@ -706,7 +706,10 @@ final class Script {
     /** As hactl status shows them. */
     private void problems(Line line) {
         line.atMost(0);
-        Views.summary(leading(line), FACTS, GROUP, nanos(), wall()).problems().forEach(this::say);
+        new GroupLines()
+                .of(leading(line), FACTS, GROUP, nanos(), wall())
+                .problems()
+                .forEach(this::say);
     }
 
     private void say(Explanation one) {
