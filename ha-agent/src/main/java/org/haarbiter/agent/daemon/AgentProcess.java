@@ -11,6 +11,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.process.Niceness;
@@ -44,6 +45,9 @@ final class AgentProcess {
     private final Map<Path, ServedServer> served = new ConcurrentSkipListMap<>();
     private final AtomicBoolean reloadAsked = new AtomicBoolean();
 
+    /** Wakes the thread of {@link #run}. It has nothing to watch while the only agent runs. */
+    private final Semaphore wakes = new Semaphore(0);
+
     /** The files that weren't taken, with their mistakes. Only the thread of {@link #run} uses it. */
     private final Map<Path, String> refused = new TreeMap<>();
 
@@ -59,6 +63,7 @@ final class AgentProcess {
     /** Has the files read again. Any thread. */
     void reload() {
         reloadAsked.set(true);
+        wakes.release();
     }
 
     /**
@@ -77,6 +82,9 @@ final class AgentProcess {
         unit.supervisor().ready();
         Niceness.lowerCompilers();
         while (true) {
+            if (!many && !served.isEmpty() && served.values().stream().allMatch(ServedServer::settled)) {
+                wakes.acquire();
+            }
             TimeUnit.MILLISECONDS.sleep(TICK_MILLIS);
             tick();
         }
@@ -252,6 +260,7 @@ final class AgentProcess {
             one.left().completeOnTimeout(false, limitMillis, TimeUnit.MILLISECONDS);
             one.want(null);
         }
+        wakes.release();
         if (!all.stream().allMatch(one -> one.left().join())) {
             return false;
         }

@@ -37,6 +37,7 @@ final class ServedServer {
     private final CompletableFuture<Boolean> left = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private volatile @Nullable RunningAgent agent;
+    private volatile @Nullable Version started;
     private volatile @Nullable Exception failure;
 
     /** The settings by which the server is fenced if no agent comes up for it in time; null while nothing like that is awaited. */
@@ -127,6 +128,11 @@ final class ServedServer {
         return failure;
     }
 
+    /** True if the agent that is wanted runs, and {@link #watch} has seen that. For the caller of watch. */
+    boolean settled() {
+        return up() && started == wanted() && unattendedMillis == 0;
+    }
+
     /**
      * Has the server fenced if its agent stands still, or if none has come up within half a lease. Counts calls, so a pause of the whole
      * process is no standstill.
@@ -170,6 +176,7 @@ final class ServedServer {
             }
             unattended = null;
             before = version;
+            started = version;
             boolean stoodStill = awaitChange(version);
             agent = null;
             if (stoodStill) {
