@@ -27,7 +27,7 @@ public final class AgentConnection {
     private String provenMember = "";
     private boolean readsBriefs;
 
-    /** The answer that was last sent whole. */
+    /** The answer that was last sent. The agent has all of it but the position from the last whole one. */
     private @Nullable Answer basis;
 
     AgentConnection(long id, Endpoint remote, Channel channel, Allowance allowance) {
@@ -62,11 +62,9 @@ public final class AgentConnection {
 
     private LinkFrame frame(Answer answer) {
         LinkFrame brief = readsBriefs && basis != null ? LinkWriter.brief(answer, basis) : null;
-        if (brief != null) {
-            return brief;
-        }
+        // The next answer is made from this one, so the two are quickly compared.
         basis = answer;
-        return LinkWriter.frame(answer);
+        return brief == null ? LinkWriter.frame(answer) : brief;
     }
 
     /** The agent has sent a brief heartbeat, so it reads brief answers. On the event loop. */

@@ -241,13 +241,16 @@ public final class Arbiter {
     private @Nullable Entry decideOn(GroupMemory memory, long nowNanos, long wallMillis) {
         String name = memory.name();
         memory.due(Long.MAX_VALUE);
-        if (!leading() || memory.pending() != null) {
+        if (!leading()
+                || memory.pending() != null
+                || memory.attention().restsOn(memory.heard().values(), limits, nowNanos)) {
             return null;
         }
         Verdict verdict = faults.alone(name, () -> {
             View view = view(name, turns.inOrder(), nowNanos, wallMillis);
-            memory.attention().judged(view);
-            return Rule.decide(view);
+            Verdict found = Rule.decide(view);
+            memory.attention().judged(view, found == null);
+            return found;
         });
         if (verdict instanceof Verdict.Hold hold) {
             memory.due(hold.untilNanos());

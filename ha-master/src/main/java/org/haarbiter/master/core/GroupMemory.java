@@ -1,6 +1,7 @@
 package org.haarbiter.master.core;
 
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -50,7 +51,7 @@ final class GroupMemory {
     private final TreeMap<String, ClusterSightings> clusters = new TreeMap<>();
 
     /** The lengths of each member's gaps between heartbeats, in ns. */
-    private final TreeMap<String, RecentLongest> gaps = new TreeMap<>();
+    private final LinkedHashMap<String, RecentLongest> gaps = new LinkedHashMap<>();
 
     private final TreeMap<String, Long> granted = new TreeMap<>();
     private final PositionHistory history = new PositionHistory();

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
-            "state, detail, restart, agent, site, writable, source, receiving, applying, heard, received, applied,"
+            "state, detail, restart, agent, site, writable, source, receiving, applying, heard, lag, received, applied,"
                     + " accepted, sealed, fenced, open, attached, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
@@ -53,6 +53,7 @@ final class Peer {
     private boolean receiving;
     private boolean applying = true;
     private long sourceHeardMillis = -1;
+    private long lagMillis;
     private String received = "a:1-100";
     private String applied = "";
     private long sealed;
@@ -177,6 +178,7 @@ final class Peer {
             case "receiving" -> receiving = line.yesOrNo(value, setting);
             case "applying" -> applying = line.yesOrNo(value, setting);
             case "heard" -> sourceHeardMillis = line.millis(value, "how long ago the source was heard");
+            case "lag" -> lagMillis = line.millis(value, "how far the server is behind");
             case "received" -> received = value;
             case "applied" -> applied = value;
             case "sealed" -> sealed = line.number(value, "an epoch");
@@ -304,7 +306,7 @@ final class Peer {
                                 applying,
                                 Letters.spell(received),
                                 Letters.spell(applied.isEmpty() ? received : applied),
-                                0,
+                                lagMillis,
                                 sourceHeardMillis),
                         new Sighting.Epochs(acceptedTerm, acceptedEpoch, sealed, fenced, open),
                         new Acknowledgements(attached, required, waitingMillis),

@@ -101,10 +101,13 @@ public record Heard(
                 sameKind && last.fitness().purged().equals(sighting.fitness().purged());
         boolean sameReceived = sameKind && last.received().equals(sighting.received());
         boolean sameApplied = sameKind && last.applied().equals(sighting.applied());
+        Position received = sameReceived ? before.received() : kind.parse(sighting.received());
         return new Heard(
                 sighting,
-                sameReceived ? before.received() : kind.parse(sighting.received()),
-                sameApplied ? before.applied() : kind.parse(sighting.applied()),
+                received,
+                sighting.applied().equals(sighting.received())
+                        ? received
+                        : sameApplied ? before.applied() : kind.parse(sighting.applied()),
                 samePurged ? before.purged() : kind.parse(sighting.fitness().purged()),
                 new Since(
                         samePurged ? before.since().purgedNanos() : arrivedNanos,

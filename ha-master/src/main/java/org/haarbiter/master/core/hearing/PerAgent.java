@@ -2,6 +2,7 @@ package org.haarbiter.master.core.hearing;
 
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -26,7 +27,7 @@ public final class PerAgent<V> {
         }
     }
 
-    private final TreeMap<String, Kept<V>> values = new TreeMap<>();
+    private final LinkedHashMap<String, Kept<V>> values = new LinkedHashMap<>();
 
     /** The number of reports so far. Each agent is known by the number of its last report. */
     private long words;
@@ -73,6 +74,6 @@ public final class PerAgent<V> {
 
     /** The values, in the order of the agents' names. */
     public List<V> values() {
-        return values.values().stream().map(kept -> kept.value).toList();
+        return new TreeMap<>(values).values().stream().map(kept -> kept.value).toList();
     }
 }
