@@ -366,7 +366,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                 new MastersView.Dates(0, 0),
                 new MasterFacts.Zone("db.test", "a test", List.of(), new TreeMap<>(), names::get),
                 group -> null,
-                problems,
+                group -> problems.getOrDefault(group, List.of()),
                 List.of());
     }
 

@@ -25,6 +25,7 @@ public final class FleetBench implements Callable<Integer> {
     private static final int ROUNDS = 3;
     private static final String HEARTBEATS = "ha_heartbeats_total";
     private static final String QUESTIONS = "ha_question_seconds_count";
+    private static final String QUESTION_SECONDS = "ha_question_seconds_sum";
     private static final String SHORT_QUESTIONS = "ha_question_seconds_bucket{le=\"0.005\",}";
 
     /** No part of a second, so that kills fall into every part of a picture. */
@@ -117,6 +118,7 @@ public final class FleetBench implements Callable<Integer> {
         int[] crowds = {0, 1, watchers};
         double[][] outages = new double[crowds.length][ROUNDS * runs];
         double[] processorSeconds = new double[crowds.length];
+        double[] questionSeconds = new double[crowds.length];
         double[] wallSeconds = new double[crowds.length];
         double questions = fleet.metric(1, QUESTIONS);
         double longQuestions = questions - fleet.metric(1, SHORT_QUESTIONS);
@@ -125,6 +127,7 @@ public final class FleetBench implements Callable<Integer> {
             for (int crowd = 0; crowd < crowds.length; crowd++) {
                 try (Watchers looking = new Watchers(fleet.admins(), "g0000", crowds[crowd])) {
                     TimeUnit.SECONDS.sleep(2);
+                    questionSeconds[crowd] -= fleet.metric(1, QUESTION_SECONDS);
                     long began = System.nanoTime();
                     processorSeconds[crowd] -=
                             ProcessFigures.processorSeconds(fleet.master(1).pid());
@@ -135,8 +138,9 @@ public final class FleetBench implements Callable<Integer> {
                     processorSeconds[crowd] +=
                             ProcessFigures.processorSeconds(fleet.master(1).pid());
                     wallSeconds[crowd] += (System.nanoTime() - began) / 1e9;
-                    if (crowds[crowd] > 0 && looking.answers() == 0) {
-                        throw new IOException("no watcher got an answer");
+                    questionSeconds[crowd] += fleet.metric(1, QUESTION_SECONDS);
+                    if (crowds[crowd] > 0 && !looking.answered()) {
+                        throw new IOException("the watchers got too few answers");
                     }
                 }
             }
@@ -145,9 +149,10 @@ public final class FleetBench implements Callable<Integer> {
             Spread.of(outages[crowd])
                     .print(String.format(
                             Locale.ROOT,
-                            "%3d watchers: m1 takes %3.0f %% of a core; killed until open",
+                            "%3d watchers: m1 takes %3.0f %% of a core, questions %.1f %% of its thread; killed until open",
                             crowds[crowd],
-                            100 * processorSeconds[crowd] / wallSeconds[crowd]));
+                            100 * processorSeconds[crowd] / wallSeconds[crowd],
+                            100 * questionSeconds[crowd] / wallSeconds[crowd]));
         }
         System.out.printf(
                 Locale.ROOT,

@@ -181,7 +181,7 @@ final class GroupReading {
     static @Nullable GroupSummary again(GroupSummary well, Arbiter arbiter, MasterFacts facts) {
         Group group = arbiter.state().group(well.name());
         if (group == null
-                || !facts.groupProblems().getOrDefault(well.name(), List.of()).isEmpty()
+                || !facts.groupProblems().apply(well.name()).isEmpty()
                 || !names(group, facts).state().equals(well.names())) {
             return null;
         }
@@ -381,7 +381,7 @@ final class GroupReading {
     }
 
     private void findGroupProblems() {
-        serious.addAll(facts.groupProblems().getOrDefault(name, List.of()));
+        serious.addAll(facts.groupProblems().apply(name));
         Explanation ending = ending();
         if (group == null) {
             if (ending != null && ending.outcome().equals("holds")) {

@@ -3,7 +3,6 @@ package org.haarbiter.master.admin;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.function.Function;
 import org.haarbiter.admin.MasterView;
 import org.haarbiter.admin.MastersView;
@@ -36,12 +35,12 @@ public record MasterFacts(
         MastersView.Dates dates,
         Zone zone,
         Function<String, WhyView.@Nullable Proof> proofs,
-        SortedMap<String, List<String>> groupProblems,
+        Function<String, List<String>> groupProblems,
         List<String> fleetProblems) {
     /** Copies the collections. */
     public MasterFacts {
         masters = List.copyOf(masters);
-        groupProblems = Collections.unmodifiableSortedMap(new TreeMap<>(groupProblems));
+
         fleetProblems = List.copyOf(fleetProblems);
     }
 

@@ -437,7 +437,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         settings.sitesByRegion(),
                         this::names),
                 proofs::of,
-                node.groupProblems(),
+                node::groupProblems,
                 node.problems());
     }
 

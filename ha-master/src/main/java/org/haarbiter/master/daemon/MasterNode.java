@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -549,29 +548,22 @@ public final class MasterNode implements AutoCloseable {
         return problems;
     }
 
-    /** By group, why agents' heartbeats weren't believed lately, and what the check of its names found. */
-    SortedMap<String, List<String>> groupProblems() {
-        long now = Ticker.SYSTEM.nanos();
-        long recent = TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().silenceMillis());
-        refusals.values().removeIf(refusal -> now - refusal.nanos() > recent);
-        TreeMap<String, List<String>> problems = new TreeMap<>();
-        refusals.values()
-                .forEach(refusal -> problems.computeIfAbsent(refusal.group(), g -> new ArrayList<>())
-                        .add(refusal.sentence()));
-        classProblems.forEach((group, sentences) ->
-                problems.computeIfAbsent(group, g -> new ArrayList<>()).addAll(sentences));
-        if (ownDns != null) {
-            ownDns.problems()
-                    .forEach((group, sentence) -> problems.computeIfAbsent(group, g -> new ArrayList<>())
-                            .add("DNS: " + sentence));
+    /** Why heartbeats of a group's agents weren't believed lately, and what the check of its names found. Any thread. */
+    List<String> groupProblems(String group) {
+        List<String> problems = new ArrayList<>();
+        for (Refusal refusal : refusals.tailMap(group + "/").values()) {
+            if (!refusal.group().equals(group)) {
+                break;
+            }
+            problems.add(refusal.sentence());
+        }
+        problems.addAll(classProblems.getOrDefault(group, List.of()));
+        String unserved = ownDns == null ? null : ownDns.problems().get(group);
+        if (unserved != null) {
+            problems.add("DNS: " + unserved);
         }
         if (publisher != null) {
-            for (var found : publisher.warnings().entrySet()) {
-                List<String> sentences = problems.computeIfAbsent(found.getKey(), g -> new ArrayList<>());
-                for (String warning : found.getValue()) {
-                    sentences.add("DNS: " + warning);
-                }
-            }
+            publisher.warnings(group).forEach(warning -> problems.add("DNS: " + warning));
         }
         return problems;
     }
@@ -764,6 +756,8 @@ public final class MasterNode implements AutoCloseable {
             if (hooks != null) {
                 hooks.look(arbiter.state());
             }
+            long recent = TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().silenceMillis());
+            refusals.values().removeIf(refusal -> nowNanos - refusal.nanos() > recent);
             metrics.looked(
                     arbiter,
                     loop.counts(),

@@ -24,7 +24,7 @@ final class Picture<T> {
     private static final long PIECE_NANOS = 2_000_000;
 
     /** Pictures that entries bring sooner take at most one part in this many of the arbiter's thread. */
-    private static final int SHARE = 20;
+    private static final int SHARE = 50;
 
     private static final long LONGEST_GAP_NANOS = 1_000_000_000;
 

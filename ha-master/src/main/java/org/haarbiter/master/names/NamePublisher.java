@@ -312,17 +312,12 @@ public final class NamePublisher implements AutoCloseable {
         }
     }
 
-    /** The future obstacles that the newest regular check found, by group. Groups without any are left out. */
-    public SortedMap<String, List<String>> warnings() {
-        TreeMap<String, List<String>> all = new TreeMap<>();
+    /** The future obstacles that the newest regular check of a group's names found. */
+    public List<String> warnings(String group) {
         synchronized (works) {
-            works.forEach((group, work) -> {
-                if (!work.warnings.isEmpty()) {
-                    all.put(group, work.warnings);
-                }
-            });
+            Work work = works.get(group);
+            return work == null ? List.of() : work.warnings;
         }
-        return all;
     }
 
     /** Moves the work from its present place into the queue for this step. The caller holds the lock. */

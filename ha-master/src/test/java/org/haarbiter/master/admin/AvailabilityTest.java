@@ -31,7 +31,7 @@ class AvailabilityTest {
             new MastersView.Dates(0, 0),
             MasterFacts.Zone.NONE,
             group -> null,
-            new TreeMap<>(),
+            group -> List.of(),
             List.of());
 
     private final List<AuditEvent> events = new ArrayList<>();

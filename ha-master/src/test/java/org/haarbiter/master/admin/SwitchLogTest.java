@@ -25,7 +25,7 @@ class SwitchLogTest {
             new MastersView.Dates(0, 0),
             MasterFacts.Zone.NONE,
             group -> null,
-            new TreeMap<>(),
+            group -> List.of(),
             List.of());
 
     private static AuditEvent event(long index, String kind) {

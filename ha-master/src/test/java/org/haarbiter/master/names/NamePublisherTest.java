@@ -37,15 +37,15 @@ class NamePublisherTest {
     void theRegularCheckOfServedNamesFindsAndForgetsAWarning() {
         publisher.want(wanted(1, "10.0.0.1"));
         await("served", () -> served(1));
-        assertThat(publisher.warnings()).isEmpty();
+        assertThat(publisher.warnings("orders")).isEmpty();
 
         dns.behave(Manner.REFUSES);
-        await("warned of", () -> !publisher.warnings().isEmpty());
-        assertThat(publisher.warnings()).hasSize(1).containsEntry("orders", List.of(REFUSAL));
+        await("warned of", () -> !publisher.warnings("orders").isEmpty());
+        assertThat(publisher.warnings("orders")).containsExactly(REFUSAL);
         assertThat(served(1)).isTrue();
 
         dns.behave(Manner.ANSWERS);
-        await("forgotten", () -> publisher.warnings().isEmpty());
+        await("forgotten", () -> publisher.warnings("orders").isEmpty());
         assertThat(dns.changes()).isEqualTo(1);
     }
 
@@ -54,9 +54,9 @@ class NamePublisherTest {
         publisher.want(wanted(1, "10.0.0.1"));
         await("served", () -> served(1));
         dns.behave(Manner.REFUSES);
-        await("warned of", () -> !publisher.warnings().isEmpty());
+        await("warned of", () -> !publisher.warnings("orders").isEmpty());
         publisher.forgetAll();
-        assertThat(publisher.warnings()).isEmpty();
+        assertThat(publisher.warnings("orders")).isEmpty();
     }
 
     @Test

@@ -77,7 +77,7 @@ final class Script {
             new MastersView.Dates(0, 0),
             MasterFacts.Zone.NONE,
             group -> null,
-            new TreeMap<>(),
+            group -> List.of(),
             List.of());
 
     private final Transcript out = new Transcript();
