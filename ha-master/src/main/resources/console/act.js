@@ -35,7 +35,7 @@ function begin(action, about) {
   const fields = Object.entries(ACTS[action].fields ?? {}).map(([name, field]) => [name, field.value ?? field.of?.[0] ?? '']);
   const values = {to: '', reason: '', typed: '', ...Object.fromEntries(fields), ...about.values};
   open = {action, about, values, epoch: about.epoch ?? 0, moved: false, lossAt: 0, plan: null, sent: false, result: null, before: document.activeElement};
-  draw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog input, .dialog button'))?.focus());
+  draw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog [required]') ?? document.querySelector('.dialog button'))?.focus());
   return open;
 }
 
@@ -188,7 +188,7 @@ function asking(one, title) {
     ${kind.loss ? html`<label class="loss"><input id="loss" type="checkbox" .checked=${one.lossAt > 0}
       @change=${event => { one.lossAt = event.target.checked ? Date.now() : 0; values.typed = ''; draw(); }}>
       <span>Go on even if acknowledged writes are lost <span class="todo">${estimate(one)}</span></span></label>` : nothing}
-    ${input(one, 'reason', {label: 'Reason, for the switch log'})}
+    ${input(one, 'reason', {label: 'Reason, for the switch log (required)'})}
     ${typed ? html`<label>Type <b>${object(one)}</b> to go on <input id="typed" .value=${values.typed} autocomplete="off" required
       @input=${event => { values.typed = event.target.value; draw(); }}></label>` : nothing}
     <p class="terminal"><code>${command(one)}</code> ${copyButton('Copy', () => command(one))}</p>

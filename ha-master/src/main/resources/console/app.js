@@ -58,7 +58,7 @@ export const unreliable = () => old() || !picture().data?.leader;
 const lead = {leader: /** @type {string | null} */ (null), sinceMillis: 0};
 
 /** Whether the page was opened at the start page, and hasn't shown anything yet. */
-let arriving = !place().length && !location.search;
+let arriving = !place().length && !location.search && performance.getEntriesByType('navigation')[0]?.type === 'navigate';
 
 function view() {
   const [page = '', name, part, epoch] = place();

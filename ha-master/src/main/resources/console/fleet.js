@@ -84,8 +84,9 @@ function needy(alike) {
   const [first] = alike;
   const mark = html`<span class="state ${first.state}">${stateOf(first.state).mark}</span>`;
   const finding = first.findings[0] ?? {text: stateOf(first.state).one};
+  const more = first.findings.length > 1 ? html` <a class="soft" href=${pathOf(first)}>and ${first.findings.length - 1} more</a>` : nothing;
   const [site] = first.silentSites ?? [];
-  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(finding)}</li>`;
+  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(finding)}${more}</li>`;
   return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
     ${told({...finding, text: `${first.name}, for one: ${finding.text}`})}</li>`;
 }

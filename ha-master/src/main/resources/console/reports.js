@@ -4,10 +4,11 @@ import {button} from './act.js';
 import {answer, picture} from './answers.js';
 import {filter} from './app.js';
 import {csv, saveButton} from './share.js';
-import {MOST_ROWS, ago, count, course, given, groupLink, groupPath, leftOut, moment, span, table, waiting} from './words.js';
+import {MOST_ROWS, PHASES, ago, count, course, given, groupLink, groupPath, leftOut, moment, span, table, waiting} from './words.js';
 
 const DAY_MILLIS = 86_400_000;
 const DAYS = [1, 7, 30, 90, 365];
+const ORDER = Object.keys(PHASES);
 /** A report's beginning stays the same for so long, so that it is one question. */
 const STEP_MILLIS = 600_000;
 
@@ -38,7 +39,7 @@ export function reports() {
     ${groups.length ? html`<p class="summary">${groups.length - worst.length} of ${count(groups.length, 'group')} took writes all the time.</p>` : nothing}
     ${sites.length > 1 ? availability('Sites', sites, name => name) : nothing}
     ${phases.length ? html`<h2>Where the time of switches went</h2>${table('Phases', ['Phase', '#Switches', '#Median', '#Longest'],
-      phases.map(phase => [phase.name.replaceAll('_', ' '), phase.count, span(phase.medianMillis), span(phase.longestMillis)]))}` : nothing}
+      phases.toSorted((a, b) => ORDER.indexOf(a.name) - ORDER.indexOf(b.name)).map(phase => [PHASES[phase.name] ?? phase.name.replaceAll('_', ' '), phase.count, span(phase.medianMillis), span(phase.longestMillis)]))}` : nothing}
     ${worst.length ? availability('Groups, the worst first', worst.slice(0, MOST_ROWS), groupLink) : nothing}${leftOut(worst.length, 'the CSV has all')}
     ${outages.length ? html`<h2>Times without writes</h2>${table('Outages', ['Began (UTC)', 'Group', 'Switch', '#Lasted', 'By', '~Why'], outages.slice(0, MOST_ROWS).map(one => [
       moment(one.startMillis, 'day'), one.group, html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${course(one)}</a>`, `${span(one.durationMillis)}${one.over ? '' : ', goes on'}`, one.by, one.cause]))}` : nothing}

@@ -5,7 +5,7 @@ import {button} from './act.js';
 import {answer, picture} from './answers.js';
 import {groupNames} from './names.js';
 import {address, copyButton, links} from './share.js';
-import {advises, course, groupLink, iso, moment, span, table, waiting} from './words.js';
+import {PHASES, advises, course, groupLink, iso, moment, span, table, waiting} from './words.js';
 
 const WIDE = 920;
 const LEFT = 210;
@@ -13,10 +13,6 @@ const RIGHT = 70;
 const ROW = 26;
 /** A phase that took more of the time than this is folded, so that the short ones beside it can be seen. */
 const LONGEST_SHARE = 0.75;
-
-const PHASES = {
-  notice_to_decision: 'failure judged', prepared: 'candidate caught up', start_committed: 'start committed', sealed: 'replicas sealed', drained: 'primary drained',
-  choice_committed: 'choice committed', promoted: 'new primary opened', names: 'DNS served'};
 
 /** The phases as the leader measured them, or else the times between the log's entries. @param {any} one @param {any} now the group, while the switch runs */
 function bars(one, now) {

@@ -12,6 +12,11 @@ export const STATES = {
 };
 const RANKS = Object.keys(STATES);
 
+/** The phases of a switch, in their order. */
+export const PHASES = {
+  notice_to_decision: 'failure judged', prepared: 'candidate caught up', start_committed: 'start committed', sealed: 'replicas sealed', drained: 'primary drained',
+  choice_committed: 'choice committed', promoted: 'new primary opened', names: 'DNS served', frozen: 'without writes, in a planned switch'};
+
 /** @param {string} state */
 export const stateOf = state => STATES[state] ?? {mark: '?', one: state, many: state};
 

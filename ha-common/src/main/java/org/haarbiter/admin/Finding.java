@@ -1,7 +1,6 @@
 package org.haarbiter.admin;
 
 import java.util.List;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -23,8 +22,12 @@ public record Finding(String text, String todo, String act) {
     }
 
     private static Finding of(String sentence) {
-        Matcher act = ACT.matcher(sentence);
-        String arguments = act.find() ? act.group(1) : "";
+        // The last one: a sentence may quote others before its own advice.
+        String arguments = ACT.matcher(sentence)
+                .results()
+                .reduce((earlier, last) -> last)
+                .map(act -> act.group(1))
+                .orElse("");
         int open = lastBrackets(sentence);
         return open > 0 && sentence.charAt(open - 1) == ' '
                 ? new Finding(

@@ -249,9 +249,8 @@ public final class AdminServer implements AutoCloseable {
         }
         String method = request.method();
         if (consoleSettings.enabled() && ConsoleFiles.serves(path, request)) {
-            if (path.equals(ConsoleFiles.ROOT)) {
-                // The picture is made while the browser loads the page. If it fails, the page's own question says why.
-                var unused = backend.status(false).thenAccept(this::packed);
+            if (path.equals(ConsoleFiles.ROOT) && method.equals("GET")) {
+                beginPicture(request);
             }
             return method.equals("GET") || method.equals("HEAD")
                     ? console.answer(path, request)
@@ -489,6 +488,16 @@ public final class AdminServer implements AutoCloseable {
                 consoleSettings.address(),
                 consoleSettings.links(),
                 List.copyOf(consoleSettings.clusters().keySet()));
+    }
+
+    /** Has the picture made while a browser loads the page. If that fails, the page's own question says why. */
+    private void beginPicture(Request request) {
+        try {
+            Access.require(caller(request), Role.VIEWER, STATUS);
+            var unused = backend.status(false).thenAccept(this::packed);
+        } catch (AdminException e) {
+            LOG.debug("no picture is begun for somebody who has yet to log in: {}", e.getMessage());
+        }
     }
 
     /** The picture as it is sent, packed once for all callers. */

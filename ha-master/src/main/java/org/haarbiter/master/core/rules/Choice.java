@@ -260,7 +260,7 @@ public final class Choice {
                                 ? "data loss accepted by a person; "
                                 : group.durability() == Durability.LOSSLESS
                                         ? "lossless: it opens once it has applied its stream to the end; "
-                                        : "newest replica; ")
+                                        : "newest replica, which may lack the last writes; ")
                         + stopped
                         + lost(view, best));
     }
