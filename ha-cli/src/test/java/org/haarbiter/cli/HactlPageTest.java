@@ -2,11 +2,13 @@ package org.haarbiter.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
 import java.io.Writer;
+import java.lang.reflect.Method;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -248,10 +250,16 @@ class HactlPageTest {
         return text.toString();
     }
 
+    /** The members of a record's JSON: its components, and what it derives from them. */
     private static Stream<String> fields(Class<?> type) {
-        return Arrays.stream(type.getRecordComponents())
-                .flatMap(part -> Inline.class.isAssignableFrom(part.getType())
-                        ? fields(part.getType())
-                        : Stream.of(part.getName()));
+        return Stream.concat(
+                Arrays.stream(type.getRecordComponents())
+                        .flatMap(part -> Inline.class.isAssignableFrom(part.getType())
+                                ? fields(part.getType())
+                                : Stream.of(part.getName())),
+                Arrays.stream(type.getMethods())
+                        .filter(method -> method.isAnnotationPresent(JsonProperty.class))
+                        .map(Method::getName)
+                        .sorted());
     }
 }
