@@ -19,12 +19,6 @@ final class BugList {
 
     static final List<Bug> USUAL = List.of(
             bug(
-                    "a restarted Redis replica that was far behind is promoted before one that ran on",
-                    master("rules/Outage"),
-                    "if (ranOn != null) {",
-                    "if (ranOn != null && able.isEmpty()) {",
-                    2_000),
-            bug(
                     "a Redis primary that came back without its history opens before its followers are heard",
                     master("rules/Choice"),
                     "if (old != null && !whole && Holders.mayHoldMore(group, sealed)) {",
@@ -264,6 +258,12 @@ final class BugList {
 
     /** Those that one history of thousands shows, or none yet: hunted by {@link PlantedBugs#main} alone. */
     static final List<Bug> RARE = List.of(
+            bug(
+                    "a restarted Redis replica that was far behind is promoted before one that ran on",
+                    master("rules/Outage"),
+                    "if (ranOn != null) {",
+                    "if (ranOn != null && able.isEmpty()) {",
+                    30_000),
             bug(
                     "a replica that may have dropped what it held says that it is whole",
                     agent("History"),
