@@ -10,6 +10,8 @@ const ROW = 32;
 const ROWS_IN_SIGHT = 16;
 const ROWS_AROUND = 6;
 const MOST_CELLS = 2_500;
+/** With more cells the table begins below the first screen, and is drawn a frame after them. */
+const SCREEN_OF_CELLS = 500;
 const MOST_NEEDY = 5;
 /** So many groups with one cause are one line. */
 const MANY = 3;
@@ -150,6 +152,9 @@ export function fleet() {
   const switches = log.data?.switches.filter(one => one.from) ?? [];
   const unwell = causes(groups);
   const found = groups.filter(group => matches(group, text)).sort(byUrgency);
+  const mapped = groups.length > 1 && groups.length <= MOST_CELLS;
+  const tableLater = mapped && groups.length > SCREEN_OF_CELLS && !document.querySelector('.map');
+  if (tableLater) draw();
   return html`
     ${headline({groups, wallMillis: status.wallMillis})}
     <div class="title">${counts(groups, text)}<p class="acts">${links({})}${button(status.pause ? 'resume' : 'pause', {}, `${status.pause ? 'Resume' : 'Pause'} ${elsewhere.length ? `cluster ${status.cluster}` : 'the fleet'}`)}</p></div>
@@ -164,7 +169,7 @@ export function fleet() {
         ${switches.map(lastSwitch)}
         ${log.data && !switches.length ? html`<li class="soft">None yet.</li>` : nothing}</ul></section>
     </div>
-    ${groups.length > 1 && groups.length <= MOST_CELLS ? html`<h2>Every group, by the site of its primary</h2>${map(groups)}` : nothing}
+    ${mapped ? html`<h2>Every group, by the site of its primary</h2>${map(groups)}` : nothing}
     ${filter('Filter by name, state, engine, site, address', found.length, groups.length)}
-    ${rows(found, status.wallMillis)}`;
+    ${tableLater ? nothing : rows(found, status.wallMillis)}`;
 }
