@@ -44,7 +44,9 @@ public final class GroupLines {
     /** Reads a group anew. */
     public GroupSummary renew(Arbiter arbiter, MasterFacts facts, String group, long nowNanos, long wallMillis) {
         GroupSummary summary = new GroupReading(arbiter, facts, group, nowNanos, wallMillis).summary();
-        if (summary.state().equals(GroupState.OK.word()) && summary.problems().isEmpty()) {
+        if (kept(arbiter)
+                && summary.state().equals(GroupState.OK.word())
+                && summary.problems().isEmpty()) {
             well.put(group, new Line(summary, nowNanos));
         } else {
             well.remove(group);
