@@ -1082,7 +1082,8 @@ final class SimServer extends SimProcess {
                         mysql() ? -1 : lostMillis,
                         redis() && log.isEmpty()),
                 true,
-                restartDrops);
+                restartDrops,
+                0);
         lastRunning = seen;
         return seen;
     }

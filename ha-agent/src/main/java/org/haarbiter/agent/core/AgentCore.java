@@ -41,17 +41,13 @@ public final class AgentCore {
     private final Promises promises;
     private final Peers peers;
     private final Told told = new Told();
+    private final Probes probes = new Probes();
 
     /** The server as it was last seen; null while this agent has never reached it, so that nothing can be judged or commanded. */
     private @Nullable Observation seen;
 
     /** The observation that says why the server was never reached; null before the first probe, and once the server was reached. */
     private @Nullable Observation unreached;
-
-    private long seenNanos = Long.MIN_VALUE;
-
-    /** The end of the newest step that probed the server itself. A probe that began earlier counts as older, however late it ends. */
-    private long shownNanos = Long.MIN_VALUE;
 
     private @Nullable Goal goal;
     private String deadInstance = "";
@@ -111,8 +107,11 @@ public final class AgentCore {
         if (observation.instance().isEmpty()) {
             // It names no process: there is none that could have been restarted, have ended, or be told anything.
             unreached = seen == null ? observation : null;
-        } else if (began >= shownNanos) {
-            observed(observation, began, began);
+            return;
+        }
+        Observation news = probes.news(observation, began, seen);
+        if (news != null) {
+            observed(news, began, Probes.askedNanos(news, began));
         }
     }
 
@@ -127,21 +126,23 @@ public final class AgentCore {
             // The look began before the process was seen to end.
             return;
         }
+        probes.took(observation, began);
         if (observation.told()) {
-            dialogue.looked(began);
+            dialogue.looked(probes.toldNanos());
         }
         if (before != null) {
             history.compare(before, observation);
         }
         seen = observation;
         unreached = null;
-        seenNanos = began;
         if (before != null) {
             changed(before, observation, began);
         }
         fences.seen(observation, before != null && !before.instance().equals(observation.instance()), began);
         if (Fences.takesCommands(observation)) {
-            steps.seen(before, observation, goal, began, shows);
+            if (observation.answered()) {
+                steps.seen(before, observation, goal, probes.answeredNanos(), shows);
+            }
             history.seen(before, observation, goal);
         }
     }
@@ -237,14 +238,14 @@ public final class AgentCore {
     /** The server's health, without the lease, which ends by the clock: see {@link #permitted}. Null before the first probe. */
     public @Nullable ServerHealth health() {
         Observation server = seen;
-        return server == null ? null : ServerHealth.of(server, seenNanos, goal, steps, history);
+        return server == null ? null : ServerHealth.of(server, probes, goal, steps, history);
     }
 
     // The masters.
 
     /** True if something has changed since the last heartbeat that a leader may be waiting for. The next heartbeat should then go early. */
     public boolean tellsMore() {
-        return told.lacks(sighting(), awaited(), seenNanos);
+        return told.lacks(sighting(), awaited(), probes.beganNanos());
     }
 
     /**
@@ -262,7 +263,7 @@ public final class AgentCore {
     public Heartbeat heartbeat(long nowNanos) {
         long sequence = dialogue.beat(nowNanos);
         Sighting now = sighting();
-        told.tell(now, seenNanos);
+        told.tell(now, probes.beganNanos());
         return new Heartbeat(session, sequence, dialogue.lookAnswered(), now);
     }
 
@@ -401,7 +402,7 @@ public final class AgentCore {
         Observation server = seen;
         return server == null || (server.standsBy() && Fences.takesCommands(server))
                 ? null
-                : steps.next(server, seenNanos, goal, nowNanos);
+                : steps.next(server, probes.toldNanos(), goal, nowNanos);
     }
 
     /**
@@ -424,8 +425,8 @@ public final class AgentCore {
         Observation before = seen;
         // The server may have been restarted, and looked at, since the step's work was done.
         if (before != null && before.instance().equals(after.instance())) {
-            shownNanos = nowNanos;
-            observed(after, began, nowNanos);
+            probes.shown(nowNanos);
+            observed(after.late(0), began, nowNanos);
         }
     }
 
@@ -439,7 +440,7 @@ public final class AgentCore {
         Observation server = seen;
         return server == null || server.state() == ServerState.DEAD || server.standsBy()
                 ? null
-                : steps.beforeStop(server, seenNanos, goal, nowNanos);
+                : steps.beforeStop(server, probes.toldNanos(), goal, nowNanos);
     }
 
     /** The next time at which {@link #next} may have a step although nothing has happened; {@link Long#MAX_VALUE} for never. */
@@ -482,7 +483,9 @@ public final class AgentCore {
                         hold.fencedEpoch(),
                         hold.openEpoch()),
                 new Acknowledgements(
-                        server.acknowledgers(), steps.acknowledgersRequired(server, seenNanos), server.waitingMillis()),
+                        server.acknowledgers(),
+                        steps.acknowledgersRequired(server, probes.toldNanos()),
+                        server.waitingMillis()),
                 new Sighting.Contents(history.complete() && !rebuilding, rebuilding, surplus),
                 identity.electable() && !rebuilding ? server.priority() : 0,
                 promises.peering(wish, clocks.nanos()),

@@ -34,7 +34,7 @@ public record ServerHealth(
         long lookedNanos,
         boolean standsBy) {
 
-    static ServerHealth of(Observation server, long lookedNanos, @Nullable Goal wish, Steps steps, History history) {
+    static ServerHealth of(Observation server, Probes probes, @Nullable Goal wish, Steps steps, History history) {
         boolean runs = server.state() == ServerState.RUNNING;
         Hold hold = steps.hold();
         boolean open = runs
@@ -43,7 +43,7 @@ public record ServerHealth(
                 && hold.openEpoch() == wish.epoch()
                 && hold.openEpoch() > hold.fencedEpoch()
                 && server.writable()
-                && steps.openingShows(lookedNanos)
+                && steps.openingShows(probes.answeredNanos())
                 && !steps.fencing();
         return new ServerHealth(
                 server.state(),
@@ -60,7 +60,7 @@ public record ServerHealth(
                         && !server.rebuilding(),
                 server.fitness().refusesReaders(),
                 server.lagMillis(),
-                lookedNanos,
+                probes.beganNanos(),
                 server.standsBy());
     }
 }

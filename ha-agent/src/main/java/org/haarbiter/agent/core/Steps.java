@@ -76,14 +76,14 @@ final class Steps {
         return hold;
     }
 
-    /** True if a probe that began at the given time shows the effect of opening the server. */
-    boolean openingShows(long seenNanos) {
-        return seenNanos > hold.openedNanos();
+    /** True if the answer to a question of the given time shows the effect of opening the server. */
+    boolean openingShows(long askedNanos) {
+        return askedNanos > hold.openedNanos();
     }
 
     /** How many acknowledgements commits wait for, and will until the next answer. */
-    int acknowledgersRequired(Observation server, long seenNanos) {
-        return acknowledgers.required(server, hold.openEpoch() == 0 || openingShows(seenNanos), running);
+    int acknowledgersRequired(Observation server, long toldNanos) {
+        return acknowledgers.required(server, hold.openEpoch() == 0 || openingShows(toldNanos), running);
     }
 
     boolean fencing() {
@@ -118,8 +118,9 @@ final class Steps {
     // What was seen.
 
     /**
-     * Takes an observation of the server.
+     * Takes an answer of the server.
      *
+     * @param began when the server was asked
      * @param shows the time up to which the effects of finished steps show in the observation
      */
     void seen(@Nullable Observation before, Observation now, @Nullable Goal wish, long began, long shows) {
@@ -132,7 +133,7 @@ final class Steps {
             hold = hold.confirmed(step, now);
         }
         if (wish != null && before != null && idle() && before.instance().equals(now.instance())) {
-            if (hold.openEpoch() > 0 && hold.openEpoch() == wish.epoch()) {
+            if (now.told() && hold.openEpoch() > 0 && hold.openEpoch() == wish.epoch()) {
                 acknowledgers.noticeDrift(now, wish, began, drifts);
             }
             if (open && wish.role() == Role.PRIMARY && before.writable() && !now.writable()) {
@@ -180,10 +181,10 @@ final class Steps {
 
     /** As {@link AgentCore#next} says. */
     @Nullable
-    Step next(Observation server, long seenNanos, @Nullable Goal wish, long nowNanos) {
+    Step next(Observation server, long toldNanos, @Nullable Goal wish, long nowNanos) {
         Step fence = fences.due(server, wish, hold, running, nowNanos);
         if (fence != null || fencing) {
-            fences.closing(server, wish, hold, acknowledgersRequired(server, seenNanos));
+            fences.closing(server, wish, hold, acknowledgersRequired(server, toldNanos));
         }
         if (fence != null) {
             if (fencing || waits(fence, nowNanos)) {
@@ -195,7 +196,7 @@ final class Steps {
         if (wish == null || !idle() || !Fences.takesCommands(server) || !dialogue.aboutThisProcess()) {
             return null;
         }
-        Step step = wanted(server, seenNanos, wish, nowNanos);
+        Step step = wanted(server, toldNanos, wish, nowNanos);
         if (step == null || waits(step, nowNanos)) {
             return null;
         }
@@ -208,8 +209,8 @@ final class Steps {
     }
 
     /** As {@link AgentCore#fenceBeforeStop} says. */
-    Step.@Nullable Fence beforeStop(Observation server, long seenNanos, @Nullable Goal wish, long nowNanos) {
-        fences.closing(server, wish, hold, acknowledgersRequired(server, seenNanos));
+    Step.@Nullable Fence beforeStop(Observation server, long toldNanos, @Nullable Goal wish, long nowNanos) {
+        fences.closing(server, wish, hold, acknowledgersRequired(server, toldNanos));
         return fences.beforeStop(server, wish, hold, running, promotedNanos, nowNanos);
     }
 
@@ -217,14 +218,14 @@ final class Steps {
         return last != null && last.getClass() == step.getClass() && nowNanos < retryNanos;
     }
 
-    private @Nullable Step wanted(Observation server, long seenNanos, Goal wish, long nowNanos) {
+    private @Nullable Step wanted(Observation server, long toldNanos, Goal wish, long nowNanos) {
         return switch (wish.role()) {
             case OBSERVE -> null;
             // Whoever is fenced is sealed, too: what an older source still sends, and its own commits that still
             // wait, would part it from the new one after its position was compared.
             case FENCED, SEALED -> hold.sealedEpoch() == wish.epoch() ? null : new Step.Seal(wish.epoch());
             case REBUILT -> rebuildStep(server, wish, nowNanos);
-            case PRIMARY -> primaryStep(server, seenNanos, wish, nowNanos);
+            case PRIMARY -> primaryStep(server, toldNanos, wish, nowNanos);
             case DRAINED -> hold.fencedEpoch() == wish.epoch() ? null : new Step.Drain(wish.epoch());
             case KILLED -> new Step.Kill(wish.epoch());
             case REPLICA -> {
@@ -277,9 +278,9 @@ final class Steps {
                         !server.rebuilding());
     }
 
-    private @Nullable Step primaryStep(Observation server, long seenNanos, Goal wish, long nowNanos) {
+    private @Nullable Step primaryStep(Observation server, long toldNanos, Goal wish, long nowNanos) {
         boolean open = hold.openEpoch() == wish.epoch();
-        if ((!open || openingShows(seenNanos)) && acknowledgers.fewerUntold(server, wish)) {
+        if ((!open || openingShows(toldNanos)) && acknowledgers.fewerUntold(server, wish)) {
             return null;
         }
         if (!open) {
@@ -293,7 +294,7 @@ final class Steps {
                     ? new Step.Promote(wish.epoch(), new Promotion(wish.epoch(), wish.upTo(), wish.acknowledgers()))
                     : null;
         }
-        if (!openingShows(seenNanos)) {
+        if (!openingShows(toldNanos)) {
             return null;
         }
         if (server.acknowledgersRequired() != wish.acknowledgers()) {

@@ -29,6 +29,8 @@ import org.jspecify.annotations.Nullable;
  *     values of the same instance
  * @param restartDrops true if the server's settings make each start drop received but unapplied changes, though its engine could
  *     keep them
+ * @param lateNanos how long before this probe the server was asked: an earlier probe may have sent the question. {@link #UNANSWERED}
+ *     if no answer came, so that only the state is new
  */
 public record Observation(
         ServerStatus server,
@@ -41,8 +43,12 @@ public record Observation(
         @Nullable ClusterNode node,
         Fitness fitness,
         boolean told,
-        boolean restartDrops)
+        boolean restartDrops,
+        long lateNanos)
         implements ServerFacts {
+
+    /** The {@link #lateNanos} of a probe that got no answer. */
+    public static final long UNANSWERED = -1;
 
     /** The priority for engines whose servers have no priority setting. */
     public static final int USUAL_PRIORITY = 100;
@@ -73,12 +79,23 @@ public record Observation(
                 null,
                 Fitness.UNKNOWN,
                 server.state() == ServerState.RUNNING,
-                false);
+                false,
+                0);
     }
 
     /** A copy that says whether the server itself reported its positions. */
     public Observation toldByServer(boolean now) {
-        return with(server, replication, now);
+        return with(server, replication, now, lateNanos);
+    }
+
+    /** A copy of the answer to a question that was sent so long before this probe began. */
+    public Observation late(long nanos) {
+        return with(server, replication, told, nanos);
+    }
+
+    /** True if the server answered. Otherwise the fields repeat an older answer, and show nothing that was done since. */
+    public boolean answered() {
+        return lateNanos != UNANSWERED;
     }
 
     /** True if another agent, beside the cluster's elected node, speaks for the member and carries out the masters' orders. */
@@ -89,11 +106,12 @@ public record Observation(
     /** An observation of a server of which only the state is known. */
     public static Observation unseen(ServerState state, String detail, String instance) {
         return new Observation(
-                new ServerStatus(state, detail, instance, "", "", false),
-                ReplicationStatus.UNKNOWN,
-                Acknowledgements.UNKNOWN,
-                false,
-                List.of());
+                        new ServerStatus(state, detail, instance, "", "", false),
+                        ReplicationStatus.UNKNOWN,
+                        Acknowledgements.UNKNOWN,
+                        false,
+                        List.of())
+                .late(UNANSWERED);
     }
 
     /**
@@ -105,15 +123,19 @@ public record Observation(
     public Observation inState(ServerState now, String why, long heardMillis) {
         boolean ended = now == ServerState.DEAD;
         return with(
-                server.in(now, why), replication.with(receiving() && !ended, applying() && !ended, heardMillis), false);
+                server.in(now, why),
+                replication.with(receiving() && !ended, applying() && !ended, heardMillis),
+                false,
+                UNANSWERED);
     }
 
     /** A copy in which the server takes no writes any more. */
     public Observation takingNoWrites() {
-        return with(server.withWritable(false), replication, told);
+        return with(server.withWritable(false), replication, told, lateNanos);
     }
 
-    private Observation with(ServerStatus otherServer, ReplicationStatus otherReplication, boolean otherTold) {
+    private Observation with(
+            ServerStatus otherServer, ReplicationStatus otherReplication, boolean otherTold, long late) {
         return new Observation(
                 otherServer,
                 otherReplication,
@@ -125,7 +147,8 @@ public record Observation(
                 node,
                 fitness,
                 otherTold,
-                restartDrops);
+                restartDrops,
+                late);
     }
 
     /** A copy with another fitness. */
@@ -155,7 +178,8 @@ public record Observation(
                 node,
                 otherFitness,
                 told,
-                drops);
+                drops,
+                lateNanos);
     }
 
     /**
@@ -178,6 +202,7 @@ public record Observation(
                 node,
                 fitness,
                 told,
-                restartDrops);
+                restartDrops,
+                lateNanos);
     }
 }

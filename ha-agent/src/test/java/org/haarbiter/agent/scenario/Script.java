@@ -34,8 +34,8 @@ final class Script {
     private static final long WALL_AT_START = 1_000_000_000_000L;
     private static final long HEARTBEAT_NANOS = 100_000_000;
     private static final long NANOS_AT_START = 5_000_000_000L;
-    private static final String VERBS = "agent, look, beat, answer, wait, suspended, done, failed, died,"
-            + " health, patience, permitted, remembered, peer-asks, ask-peers, peer-answers, stop";
+    private static final String VERBS = "agent, look, beat, answer, wait, suspended, done, shown, failed, died,"
+            + " position, health, patience, permitted, remembered, peer-asks, ask-peers, peer-answers, stop";
 
     private static final Identity IDENTITY =
             new Identity("shop", "db1", "north", Server.address("db1"), new Endpoint("db1", 7401), true);
@@ -87,6 +87,20 @@ final class Script {
             case "done" -> {
                 line.atMost(1);
                 mind.ended(ended(line), null, nowNanos);
+            }
+            case "shown" -> {
+                Step step = ended(line);
+                for (String word : line.arguments().subList(1, line.arguments().size())) {
+                    String[] parts = line.pair(word);
+                    server.set(line, parts[0], parts[1]);
+                }
+                mind.ended(step, server.present(), nowNanos, nowNanos);
+            }
+            case "position" -> {
+                line.atMost(0);
+                Sighting told = mind.sighting();
+                say("tells that it has received " + told.received() + ", and that commits wait for "
+                        + told.acknowledgersRequired());
             }
             case "failed" -> {
                 String problem = line.argument(1, "problem").replace('_', ' ');
@@ -203,16 +217,19 @@ final class Script {
 
     private void look(Line line, AgentCore mind) {
         long began = nowNanos;
+        long late = 0;
         for (String word : line.arguments()) {
             String[] parts = line.pair(word);
             if (parts[0].equals("began")) {
                 // So many ms ago: what happened since may not show.
                 began -= line.millis(parts[1], "how long ago the look began") * 1_000_000L;
+            } else if (parts[0].equals("late")) {
+                late = line.millis(parts[1], "how long before this look the server was asked") * 1_000_000L;
             } else {
                 server.set(line, parts[0], parts[1]);
             }
         }
-        mind.observed(server.look(), began);
+        mind.observed(server.look(late), began);
     }
 
     private void beat(AgentCore mind) {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /** What the engine sees of the scripted server. A setting stays until another line changes it. */
 final class Server {
     private static final String SETTINGS = "state, detail, instance, writable, source, receiving, applying, received,"
-            + " applied, attached, required, elected, lag, lost, drops, began, reached, readers";
+            + " applied, attached, required, elected, lag, lost, drops, began, late, answers, whole, reached, readers";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -38,6 +38,9 @@ final class Server {
     private long lagMillis;
     private boolean rebuilding;
     private @Nullable ClusterNode node;
+    private boolean answers = true;
+    private boolean whole = true;
+    private @Nullable Observation answered;
 
     String instance() {
         return instance(process);
@@ -54,6 +57,8 @@ final class Server {
                 detail = "";
             }
             case "detail" -> detail = value.replace('_', ' ');
+            case "answers" -> answers = line.yesOrNo(value, setting);
+            case "whole" -> whole = line.yesOrNo(value, setting);
             case "reached" -> reached = line.yesOrNo(value, setting);
             case "instance" -> process = line.number(value, "a process number");
             case "readers" -> refusesReaders = !line.yesOrNo(value, setting);
@@ -84,10 +89,18 @@ final class Server {
         return new Endpoint(member, 3306);
     }
 
-    Observation look() {
+    Observation look(long lateNanos) {
         if (!reached) {
             return Observation.unseen(ServerState.UNKNOWN, detail, "");
         }
+        if (!answers && answered != null) {
+            return answered.inState(state, detail, -1);
+        }
+        answered = present().late(lateNanos);
+        return answered;
+    }
+
+    Observation present() {
         return new Observation(
                 new ServerStatus(state, detail, instance(), "server-of-db1", "1", writable),
                 new ReplicationStatus(
@@ -106,7 +119,8 @@ final class Server {
                 node,
                 new Fitness(List.of(), Collections.emptySortedMap(), "", lostMillis, false)
                         .withRefusesReaders(refusesReaders),
-                state == ServerState.RUNNING || state == ServerState.REFUSING,
-                restartDrops);
+                whole && (state == ServerState.RUNNING || state == ServerState.REFUSING),
+                restartDrops,
+                0);
     }
 }

@@ -371,7 +371,8 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
                         node.name(), term, whole, addresses(node, now), term > 0 ? upkeep.figures() : List.of()),
                 Fitness.UNKNOWN,
                 true,
-                false);
+                false,
+                0);
     }
 
     private TreeMap<String, Endpoint> addresses(Attached node, Cluster now) {

@@ -59,7 +59,7 @@ public final class Watched<S> {
         this.busyMillis = busyMillis;
     }
 
-    /** Probes the server, and returns by the deadline. An answer that comes later is read by the next call. */
+    /** Probes the server, and returns by the deadline. An answer that comes later is read by the next call, which says how late. */
     public Observation observe(long deadlineNanos) {
         if (talksToAttached && !alive()) {
             drop();
@@ -83,6 +83,7 @@ public final class Watched<S> {
     }
 
     private Observation ask(long deadlineNanos) throws Unanswered {
+        long lateNanos = stage == Stage.ASKED ? System.nanoTime() - owedSinceNanos : 0;
         if (stage == Stage.IDLE) {
             stage = Stage.CONNECTING;
             owedSinceNanos = System.nanoTime();
@@ -103,7 +104,7 @@ public final class Watched<S> {
         try {
             Observation seen = question.read(deadlineNanos);
             hasAnswered = true;
-            return seen;
+            return lateNanos == 0 ? seen : seen.late(lateNanos);
         } catch (Unanswered e) {
             stage = Stage.ASKED;
             throw e;

@@ -354,7 +354,8 @@ final class Looks implements Question<Attached> {
                         false,
                         upkeep.setup()),
                 !info.loading(),
-                false);
+                false,
+                0);
     }
 
     /** True if a failed snapshot would make this server refuse writes as a primary. */

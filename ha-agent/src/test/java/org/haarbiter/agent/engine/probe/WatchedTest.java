@@ -88,7 +88,7 @@ class WatchedTest {
                 watched.attach(run);
             }
             watched.told(false);
-            return Observation.unseen(ServerState.RUNNING, "", run.instance());
+            return Observation.unseen(ServerState.RUNNING, "", run.instance()).late(0);
         }
 
         @Override
@@ -116,6 +116,18 @@ class WatchedTest {
         Server impatient = new Server(0);
         impatient.probe(null);
         assertThat(impatient.probe(Unanswered.silent("late")).state()).isEqualTo(ServerState.HUNG);
+    }
+
+    @Test
+    void aProbeSaysWhetherItsAnswerIsNewLateOrRepeated() {
+        assertThat(server.probe(null).lateNanos()).isZero();
+        long before = System.nanoTime();
+        assertThat(server.probe(Unanswered.silent("late")).answered()).isFalse();
+        long asked = System.nanoTime();
+        assertThat(server.probe(Unanswered.silent("late")).answered()).isFalse();
+        long least = System.nanoTime() - asked;
+        assertThat(server.probe(null).lateNanos()).isBetween(least, System.nanoTime() - before);
+        assertThat(server.probe(null).lateNanos()).isZero();
     }
 
     @Test
