@@ -69,7 +69,7 @@ const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'W
   group.members.map(member => [
     html`${member.name} ${links({member: member.name, group: group.name, site: member.site})}`, member.site, member.role,
     html`<span class="state ${looks(member)}">${MARKS[looks(member)]}${member.state}</span>`, member.state === 'silent' ? '?' : member.writable ? 'yes' : 'no', member.version,
-    span(member.state === 'silent' ? -1 : member.lagMillis),
+    span(member.lagMillis),
     figure(member.transactionsBehind), figure(member.transactionsToApply), member.heardMillisAgo < 0 ? 'never' : `${span(member.heardMillisAgo)} ago`,
     member.leaseEndsMillis > 0 ? span(member.leaseEndsMillis) : '–', ofMember(group, member)]));
 
@@ -122,7 +122,7 @@ export function group(name) {
   const nowMillis = picture().data?.wallMillis ?? Date.now();
   const proved = why?.proved;
   return html`
-    <h1 class=${one.state}>${old() ? html`At ${moment(nowMillis)}: ` : nothing}${mark} ${one.name} ${is} <small>${one.engine}, epoch ${one.epoch}${one.settings ? `, ${one.settings.policy.durability}` : ''}</small></h1>
+    <h1 class=${one.state}>${old() ? html`At ${moment(nowMillis)}: ` : nothing}${mark} ${one.name} ${is}${one.pause && one.state !== 'paused' ? ', and is paused' : ''} <small>${one.engine}, epoch ${one.epoch}${one.settings ? `, ${one.settings.policy.durability}` : ''}</small></h1>
     <p class="summary">${why?.summary}</p>
     ${one.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', one.epoch)}>For ${span(one.phaseMillis)}</a>: ${one.phaseDetail}</p>` : nothing}
     ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.atWallMillis, 'day')} UTC by ${one.scheduled.by}: ${one.scheduled.reason}</p>` : nothing}

@@ -32,10 +32,11 @@ export function sites() {
   if (!status) return waiting(picture(), 'the sites');
   if (!status.sites.length) return html`<h1>No site is known yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
   const unwell = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
+  const ailing = site => status.groups.flatMap(group => group.unwellSites ?? []).filter(name => name === site.name).length;
   const unheard = status.sites.filter(site => silent(site.name)).map(site => site.name);
   return html`<h1 class=${unheard.length ? 'degraded' : ''}>${unheard.length ? `Members in ${unheard.join(' and ')} aren't heard` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} heard`}</h1>
-    ${table('Sites', ['Site', '#Primaries', '#Members', '#Primaries with problems', '#Groups not heard there', 'State', 'Acts'], status.sites.map(site => [
-      html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, unwell(site.name), silent(site.name),
+    ${table('Sites', ['Site', '#Primaries', '#Members', '#Members unwell', '#Primaries with problems', '#Groups not heard there', 'State', 'Acts'], status.sites.map(site => [
+      html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, ailing(site), unwell(site.name), silent(site.name),
       [site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', '),
       html`${button(site.paused ? 'resume' : 'pause', {site: site.name})}${button('evacuate', {site: site.name})}`]))}`;
 }

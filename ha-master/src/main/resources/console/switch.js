@@ -86,6 +86,7 @@ export function oneSwitch(group, epoch) {
     <p class="acts">${copyButton('Copy as Markdown', () => markdown(one))} ${line ? button('note', about) : nothing}
       ${advises(why?.protectionFindings ?? [], `ack ${group}`) ? button('ack', about) : nothing}${links({group})}</p>
     ${timeline(bars(one, running))}
+    ${one.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="soft">Clients still wrote while the candidate caught up. The time of the switch counts from its start.</p>` : nothing}
     <div class="two">
       ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence))}</section>` : nothing}
       ${now?.names.wanted.length ? html`<section><h2>DNS now, server by server</h2>${groupNames(now.names)}</section>` : nothing}</div>

@@ -56,12 +56,15 @@ public record GroupSummary(
      * @param healthyMembers the number of members that are heard, run, and do what their role asks
      * @param maxLagMillis the largest lag among the replicas; -1 where unknown
      * @param silentSites the data centres in which the group has members, and none of them is heard
+     * @param unwellSites the data centre of each member that isn't healthy, once for each such member
      */
-    public record Health(int members, int healthyMembers, long maxLagMillis, List<String> silentSites)
+    public record Health(
+            int members, int healthyMembers, long maxLagMillis, List<String> silentSites, List<String> unwellSites)
             implements Inline {
         /** Copies the sites. */
         public Health {
             silentSites = List.copyOf(silentSites);
+            unwellSites = List.copyOf(unwellSites);
         }
     }
 
@@ -80,7 +83,8 @@ public record GroupSummary(
 
     /** A copy with another lag, in ms, and another proof. */
     public GroupSummary with(long maxLagMillis, WhyView.@Nullable Proof proof) {
-        Health other = new Health(health.members(), health.healthyMembers(), maxLagMillis, health.silentSites());
+        Health other = new Health(
+                health.members(), health.healthyMembers(), maxLagMillis, health.silentSites(), health.unwellSites());
         return new GroupSummary(
                 name, engine, state, writer, epoch, other, names, awaited, problems, scheduled, terms, proof);
     }

@@ -11,7 +11,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CountDownLatch;
 import java.util.stream.Collectors;
 import org.haarbiter.lab.DataClient;
 import org.haarbiter.lab.DatabaseServer;
@@ -33,6 +32,9 @@ public final class Demo implements Callable<Integer> {
 
     /** How long a write waits for replicas: far more than a working replica takes, and less than the client's limit for an answer. */
     private static final int WAIT_MILLIS = 500;
+
+    /** How often a demo that is kept looks for the file that asks for repairs. */
+    private static final int MEND_MILLIS = 500;
 
     private static final Duration START_LIMIT = Duration.ofSeconds(90);
 
@@ -170,7 +172,7 @@ public final class Demo implements Callable<Integer> {
                         + " for the primary of " + Arena.GROUP);
             }
             if (keep) {
-                keepRunning(arena);
+                keepRunning(arena, work.resolve("mend"));
             }
             if (json) {
                 System.out.println(new ObjectMapper().writeValueAsString(asJson(result)));
@@ -234,14 +236,26 @@ public final class Demo implements Callable<Integer> {
         Hactl.run(arena, arguments);
     }
 
-    private static void keepRunning(Arena arena) throws InterruptedException {
+    /** Never returns: the lab's own shutdown hooks end the processes. A file asks for repairs, since the demo may run in the background. */
+    private static void keepRunning(Arena arena, Path mend) throws IOException, InterruptedException {
         say("everything is left running until Ctrl-C. In another terminal you can try:");
         System.out.println("      export HA_MASTERS=" + arena.api().addresses());
         System.out.println("      scripts/hactl status");
         System.out.println("      scripts/hactl why " + Arena.GROUP);
+        System.out.println("      touch " + mend + "    # starts the servers that have ended");
         say("the console: " + console(arena));
-        // The lab's own shutdown hooks end the processes.
-        new CountDownLatch(1).await();
+        while (true) {
+            Thread.sleep(MEND_MILLIS);
+            if (Files.deleteIfExists(mend)) {
+                say("starting the servers that have ended, and rebuilding those that need it");
+                try {
+                    arena.makeWhole(START_LIMIT);
+                    say("the group is whole");
+                } catch (IOException | IllegalStateException e) {
+                    say("the group isn't whole (scripts/hactl why " + Arena.GROUP + " says more): " + e.getMessage());
+                }
+            }
+        }
     }
 
     /** The console's URL for a browser on this machine. */

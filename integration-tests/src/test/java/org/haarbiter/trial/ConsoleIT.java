@@ -61,6 +61,7 @@ class ConsoleIT {
                 browser.await(".summary", "the process of " + primary.name() + " has ended");
                 browser.click(By.linkText(Arena.GROUP));
                 browser.await("tr", "primary\trunning\tyes");
+                aDeadMemberShowsInItsGroupAndItsSite(browser, arena, primary.name());
 
                 primary.awaitEnd(LIMIT);
                 primary.start();
@@ -73,6 +74,7 @@ class ConsoleIT {
                 browser.click(".go");
                 browser.click(By.linkText("See how it goes"));
                 browser.await("h1", "switchover, completed");
+                browser.await("main", "Clients still wrote while the candidate caught up");
                 assertThat(Hactl.ended(arena, "log").out()).contains("a test of the console");
                 Browser.VIEWS.forEach(browser::view);
                 assertThat(browser.complaints()).as("the browser's console").isEmpty();
@@ -93,6 +95,41 @@ class ConsoleIT {
             }
         }
         Arena.deleteWorkDirectory(work);
+    }
+
+    /** Begins and ends on the group's page. */
+    private static void aDeadMemberShowsInItsGroupAndItsSite(Browser browser, Arena arena, String dead)
+            throws Exception {
+        browser.await("tr", "\u2715 dead");
+        assertThat(cells(browser, "Members", "Lag", dead))
+                .as("the lag of a dead member")
+                .containsExactly("\u2013");
+        assertThat(Hactl.ended(arena, "pause", Arena.GROUP, "--reason", "a test")
+                        .code())
+                .isZero();
+        browser.await("h1", "has a problem, and is paused");
+        assertThat(Hactl.ended(arena, "resume", Arena.GROUP, "--reason", "a test")
+                        .code())
+                .isZero();
+        browser.view("Sites");
+        browser.await(
+                "one unwell member in all sites",
+                () -> cells(browser, "Sites", "Members unwell", "").stream()
+                                .mapToInt(Integer::parseInt)
+                                .sum()
+                        == 1);
+        browser.run("history.back()");
+        browser.await("main", "What it could bear");
+    }
+
+    /** A column of a table, of the rows that begin so. */
+    private static List<String> cells(Browser browser, String table, String column, String begin) {
+        Object cells = browser.run("const [head, ...rows] = document.querySelectorAll('[aria-label=" + table + "] tr');"
+                + "const at = [...head.cells].findIndex(cell => cell.textContent === '" + column + "');"
+                + "return rows.filter(row => row.innerText.startsWith('" + begin
+                + "')).map(row => row.cells[at].innerText)");
+        return ((List<?>) Objects.requireNonNull(cells))
+                .stream().map(String::valueOf).toList();
     }
 
     /** The one name that has two addresses on every machine is localhost. */

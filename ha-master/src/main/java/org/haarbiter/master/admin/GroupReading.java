@@ -139,7 +139,7 @@ final class GroupReading {
         String primary = group == null ? "" : group.primary();
         long lag = -1;
         for (MemberView member : members) {
-            if (member.role().equals("replica") && !member.state().equals("silent")) {
+            if (member.role().equals("replica")) {
                 lag = Math.max(lag, member.replication().lagMillis());
             }
         }
@@ -156,7 +156,11 @@ final class GroupReading {
                         members.size() + view.awaited().size(),
                         (int) members.stream().filter(MemberView::healthy).count(),
                         lag,
-                        silentSites()),
+                        silentSites(),
+                        members.stream()
+                                .filter(member -> !member.healthy())
+                                .map(member -> member.place().site())
+                                .toList()),
                 names.state(),
                 texts(view.awaited()),
                 problems().stream()
@@ -874,7 +878,10 @@ final class GroupReading {
                         Math.max(
                                 0,
                                 last.received().transactions() - last.applied().transactions()),
-                        s.lagMillis()),
+                        // The lag that a server had before it stopped answering says nothing of now.
+                        fresh && (s.state() == ServerState.RUNNING || s.state() == ServerState.REFUSING)
+                                ? s.lagMillis()
+                                : -1),
                 new MemberView.Agent(
                         millis(view.nowNanos() - last.arrivedNanos()),
                         logged == null ? s.electable() : Suitability.electable(view, logged),

@@ -551,11 +551,12 @@ public final class MasterNode implements AutoCloseable {
     /** Why heartbeats of a group's agents weren't believed lately, and what the check of its names found. Any thread. */
     List<String> groupProblems(String group) {
         List<String> problems = new ArrayList<>();
-        for (Refusal refusal : refusals.tailMap(group + "/").values()) {
-            if (!refusal.group().equals(group)) {
-                break;
+        for (Refusal refusal :
+                refusals.subMap(group + "/", group + (char) ('/' + 1)).values()) {
+            // A refused agent may call its group anything, also this name with a slash and more.
+            if (refusal.group().equals(group)) {
+                problems.add(refusal.sentence());
             }
-            problems.add(refusal.sentence());
         }
         problems.addAll(classProblems.getOrDefault(group, List.of()));
         String unserved = ownDns == null ? null : ownDns.problems().get(group);
