@@ -205,6 +205,9 @@ final class LogCommand extends ArbiterCommand {
         }
         if (log.more() && limit > 1) {
             out().println("(there are older ones: --limit N)");
+        } else if (log.cutWallMillis() > 0 && !log.more()) {
+            out().println("(the log was read back to " + at(log.cutWallMillis(), DAY)
+                    + ": --since DURATION reads further)");
         }
     }
 

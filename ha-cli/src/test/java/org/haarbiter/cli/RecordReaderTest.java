@@ -42,7 +42,8 @@ class RecordReaderTest {
                         new TreeMap<>(Map.of("db-1", "dead")),
                         List.of(new EventView(7, 1, "orders", 2, "switch-started", "x", "y", new TreeMap<>())))),
                 List.of(),
-                true);
+                true,
+                5);
         assertThat(reader.read(new ObjectMapper().writeValueAsString(log), LogView.class))
                 .isEqualTo(log);
         GroupSettings settings = new GroupSettings(new PolicyChange("bounded", 100L, null, null, 3L, null), List.of());

@@ -9,8 +9,10 @@ import java.util.List;
  * @param switches the newest switches, newest first
  * @param events everything else that was decided in the same time (pauses, members that left or joined), newest first
  * @param more older switches are known that the limit left out
+ * @param cutWallMillis the time before which the log wasn't read, since neither a group nor {@code since} was given; otherwise 0
  */
-public record LogView(String group, List<SwitchView> switches, List<EventView> events, boolean more) {
+public record LogView(
+        String group, List<SwitchView> switches, List<EventView> events, boolean more, long cutWallMillis) {
     /** Copies the lists. */
     public LogView {
         switches = List.copyOf(switches);

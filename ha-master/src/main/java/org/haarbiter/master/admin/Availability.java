@@ -159,6 +159,10 @@ final class Availability {
                 }
             }
         }
+        // An adoption has some of a switch's phases, and nobody waits for them.
+        events.stream()
+                .filter(event -> SwitchStep.of(event) == SwitchStep.GROUP_ADOPTED)
+                .forEach(event -> measured.remove(event.epoch()));
         measured.values()
                 .forEach(one -> one.forEach((name, millis) ->
                         phases.computeIfAbsent(name, k -> new ArrayList<>()).add(millis)));

@@ -16,6 +16,7 @@ import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchStep;
 import org.jspecify.annotations.Nullable;
 
@@ -79,6 +80,13 @@ final class SwitchLog {
             return ofSwitch != null && ofSwitch.add(event);
         });
         steps.values().removeIf(events -> events.get(0).wallMillis() < query.sinceWallMillis());
+        boolean cut = wanted == null
+                && query.sinceWallMillis() == 0
+                && query.afterIndex() == 0
+                && past.size() >= ClusterState.RECENT_LIMIT;
+        if (cut) {
+            steps.entrySet().removeIf(one -> onlyItsEnd(state, one.getKey(), one.getValue()));
+        }
         others.removeIf(event -> event.wallMillis() < query.sinceWallMillis() || !wanted(event, query));
         List<SwitchView> switches = new ArrayList<>();
         steps.forEach((key, events) -> {
@@ -110,7 +118,20 @@ final class SwitchLog {
             events.add(event);
             room -= length(event);
         }
-        return new LogView(wanted == null ? "" : wanted, kept, events, more);
+        return new LogView(
+                wanted == null ? "" : wanted,
+                kept,
+                events,
+                more,
+                cut ? past.get(0).wallMillis() : 0);
+    }
+
+    /** True if the switch is over, and began before the entries that were read. Its last steps don't say what it was. */
+    private static boolean onlyItsEnd(ClusterState state, Key key, List<AuditEvent> events) {
+        Group group = state.group(key.group());
+        return find(events, SwitchStep.SWITCH_STARTED) == null
+                && find(events, SwitchStep.GROUP_ADOPTED) == null
+                && (group == null || group.epoch() != key.epoch() || group.phase() instanceof Phase.Steady);
     }
 
     private static int length(EventView event) {

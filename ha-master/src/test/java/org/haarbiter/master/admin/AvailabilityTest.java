@@ -95,6 +95,13 @@ class AvailabilityTest {
     }
 
     @Test
+    void anAdoptionIsNoSwitch() {
+        event(1_000, 1, "group-adopted", "primary", "db-1");
+        event(1_100, 1, "switch-completed", "promoted_micros", "100000");
+        assertThat(report("").phases()).isEmpty();
+    }
+
+    @Test
     void aSwitchThatAnotherTookOverIsOneOutageAndOneThatIsUnderWayLastsUntilNow() {
         event(20_000, 2, "switch-started", "from", "db-1");
         event(25_000, 3, "switch-started", "from", "db-1");

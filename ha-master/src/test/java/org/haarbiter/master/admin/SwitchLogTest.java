@@ -83,4 +83,11 @@ class SwitchLogTest {
         assertThat(events.get(0).index()).isEqualTo(ClusterState.RECENT_LIMIT);
         assertThat(events.stream().mapToInt(SwitchLogTest::length).sum()).isBetween(900_000, 1_100_000);
     }
+
+    @Test
+    void theNewestEntriesOfAllGroupsSayWhereTheyBeginAndShowNoHalfSwitches() throws Exception {
+        LogView log = log("names-published");
+        assertThat(log.switches()).isEmpty();
+        assertThat(log.cutWallMillis()).isEqualTo(1);
+    }
 }
