@@ -51,6 +51,9 @@ let seen = 0;
 /** Whether no answer has come for too long. */
 export const old = () => picture().at > 0 && Date.now() - Math.max(picture().at, seen) >= (document.hidden ? HIDDEN_OLD_MILLIS : OLD_MILLIS);
 
+/** Puts the first sentence of an old page in its time. */
+export const dated = () => old() ? html`At ${moment(picture().data.wallMillis)}: ` : nothing;
+
 /** Whether the page shows too little to act on. */
 export const unreliable = () => old() || !picture().data?.leader;
 
@@ -236,6 +239,7 @@ document.addEventListener('click', event => {
     go(link.getAttribute('href') ?? '/console/');
   }
 });
+addEventListener('resize', () => draw());
 addEventListener('popstate', () => acting() ? close() : draw());
 
 let before = '';

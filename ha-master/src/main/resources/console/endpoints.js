@@ -3,6 +3,7 @@
 import {html, nothing} from './lit-html.js';
 import {button} from './act.js';
 import {answer} from './answers.js';
+import {dated} from './app.js';
 import {count, moment, problems, table, waiting} from './words.js';
 
 /** What a new group begins with. */
@@ -36,7 +37,7 @@ export function endpoints() {
   if (!asked.data) return waiting(asked, 'the endpoints');
   const {groups} = asked.data;
   const out = groups.flatMap(group => group.endpoints).filter(endpoint => !endpoint.served).length;
-  return html`<div class="title"><h1>${!groups.length ? 'There are no groups of endpoints' : out ? `${count(out, 'endpoint gets', 'endpoints get')} no clients` : 'Every endpoint gets clients'}</h1>
+  return html`<div class="title"><h1>${dated()}${!groups.length ? 'There are no groups of endpoints' : out ? `${count(out, 'endpoint gets', 'endpoints get')} no clients` : 'Every endpoint gets clients'}</h1>
       <p class="acts">${set('', SAMPLE, 'New group')}</p></div>
     ${groups.length ? groups.map(one) : html`<p>Such a group is a DNS name for addresses that aren't databases. It leads to those that pass the masters' health checks.</p>`}`;
 }

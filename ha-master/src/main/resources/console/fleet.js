@@ -150,6 +150,8 @@ export function fleet() {
   if (!document.querySelector('.window')) scrolled = 0;
   const text = given('find');
   const switches = log.data?.switches.filter(one => one.from) ?? [];
+  // The log is asked for less often than the picture.
+  const begun = status.groups.filter(group => group.state === 'switching' && !switches.some(one => one.group === group.name && one.epoch === group.epoch)).slice(0, MOST_NEEDY);
   const unwell = causes(groups);
   const found = groups.filter(group => matches(group, text)).sort(byUrgency);
   const mapped = groups.length > 1 && groups.length <= MOST_CELLS;
@@ -166,8 +168,9 @@ export function fleet() {
         ${unwell.length ? nothing : html`<li class="soft">Nothing.</li>`}
         ${unwell.length > MOST_NEEDY ? html`<li class="soft">${unwell.slice(MOST_NEEDY).flat().length} more stand first in the table below.</li>` : nothing}</ul></section>
       <section><h2>Under way and last switches</h2><ul class="list switches">
-        ${switches.map(lastSwitch)}
-        ${log.data && !switches.length ? html`<li class="soft">None yet.</li>` : nothing}</ul></section>
+        ${begun.map(group => html`<li><span class="state switching">➜</span><a href=${pathOf(group)}>${group.name}</a><span>is switching</span></li>`)}
+        ${switches.slice(0, MOST_NEEDY - begun.length).map(lastSwitch)}
+        ${log.data && !switches.length && !begun.length ? html`<li class="soft">None yet.</li>` : nothing}</ul></section>
     </div>
     ${mapped ? html`<h2>Every group, by the site of its primary</h2>${map(groups)}` : nothing}
     ${filter('Filter by name, state, engine, site, address', found.length, groups.length)}

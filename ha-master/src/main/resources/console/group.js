@@ -2,10 +2,10 @@
 import {html, nothing, svg} from './lit-html.js';
 import {button} from './act.js';
 import {answer, picture} from './answers.js';
-import {old} from './app.js';
+import {dated} from './app.js';
 import {groupNames} from './names.js';
 import {links} from './share.js';
-import {advises, ago, course, groupLink, groupPath, moment, problems, span, stateOf, table, told, took, waiting} from './words.js';
+import {advises, ago, course, groupLink, groupPath, moment, narrow, problems, span, stateOf, table, told, took, waiting} from './words.js';
 
 const COLUMN = 250;
 const WIDE = 220;
@@ -26,7 +26,9 @@ function says(member) {
 
 /** Sites are columns. The primary stands above the others, and a line leads from a source to whoever follows it. @param {any[]} members */
 function topology(members) {
-  const sites = [...new Set(members.map(member => member.site))].sort();
+  // A phone shows one column and a half, so the primary's comes first there.
+  const leading = narrow() ? members.filter(member => member.role === 'primary') : [];
+  const sites = [...new Set([...leading.map(member => member.site), ...members.map(member => member.site).sort()])];
   const places = sites.flatMap((site, column) => {
     let row = 0;
     return members.filter(member => member.site === site).map(member => ({
@@ -122,7 +124,7 @@ export function group(name) {
   const nowMillis = picture().data?.wallMillis ?? Date.now();
   const proved = why?.proved;
   return html`
-    <h1 class=${one.state}>${old() ? html`At ${moment(nowMillis)}: ` : nothing}${mark} ${one.name} ${is}${one.pause && one.state !== 'paused' ? ', and is paused' : ''} <small>${one.engine}, epoch ${one.epoch}${one.settings ? `, ${one.settings.policy.durability}` : ''}</small></h1>
+    <h1 class=${one.state}>${dated()}${mark} ${one.name} ${is}${one.pause && one.state !== 'paused' ? ', and is paused' : ''} <small>${one.engine}, epoch ${one.epoch}${one.settings ? `, ${one.settings.policy.durability}` : ''}</small></h1>
     <p class="summary">${why?.summary}</p>
     ${one.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', one.epoch)}>For ${span(one.phaseMillis)}</a>: ${one.phaseDetail}</p>` : nothing}
     ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.atWallMillis, 'day')} UTC by ${one.scheduled.by}: ${one.scheduled.reason}</p>` : nothing}
@@ -136,5 +138,5 @@ export function group(name) {
         ${why?.protectionFindings.map(each => html`<li>${told(each)}</li>`)}</ul></section>
       <section>${switches(name, log)}<h2>DNS names</h2>${groupNames(one.names)}${one.settings ? settings(one) : nothing}</section></div>
     <details><summary>What each rule says now</summary>
-      ${table('Rules', ['Rule', 'Says', '~Because'], why?.rules.map(rule => [html`<span title=${rule.does}>${rule.rule}</span>`, rule.outcome, rule.sentence]) ?? [])}</details>`;
+      ${table('Rules', ['Rule', 'Says', '~Because'], why?.rules.map(rule => [html`<span title=${rule.does}>${rule.rule}</span>`, rule.outcome, rule.sentence]) ?? [], true)}</details>`;
 }

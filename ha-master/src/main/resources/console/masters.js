@@ -2,6 +2,7 @@
 import {html} from './lit-html.js';
 import {button} from './act.js';
 import {answer} from './answers.js';
+import {dated} from './app.js';
 import {iso, masterMark, moment, problems, table, waiting} from './words.js';
 
 /** @param {any} master @param {any} view as the leader sees all */
@@ -21,9 +22,9 @@ export function masters() {
   const lost = view.masters.filter(master => master.state === 'unreachable').length;
   const spare = Math.floor((view.masters.length - 1) / 2) - lost;
   const leads = view.leader === view.answeredBy;
-  return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${leads ? html`${view.leader} leads <small>${view.leadsSinceWallMillis ? html`since ${moment(view.leadsSinceWallMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
+  return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${dated()}${leads ? html`${view.leader} leads <small>${view.leadsSinceWallMillis ? html`since ${moment(view.leadsSinceWallMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
       <p class="acts">${button('add-master', {})}</p></div>
-    <p class="summary">${spare < 0 ? 'Too few masters reach each other.' : spare ? `${spare} more may be lost before switches stop.` : 'With one more lost no switch could happen.'}</p>
+    <p class="summary">${spare < 0 ? 'Too few masters reach each other.' : spare ? `${spare} more may be lost before switches stop.` : 'If one more is lost, no switch can happen.'}</p>
     ${problems(view.findings)}
     ${table('Masters', ['Master', 'State', '#Log applied', 'Certificate ends', 'For masters', 'For agents', 'For people', 'Acts'], view.masters.map(master => row(master, view)))}`;
 }

@@ -3,7 +3,7 @@
 import {html, nothing} from './lit-html.js';
 import {button} from './act.js';
 import {answer, askAgain, picture, request} from './answers.js';
-import {draw, filter, unreliable} from './app.js';
+import {dated, draw, filter, unreliable} from './app.js';
 import {MOST_ROWS, count, given, groupLink, leftOut, moment, table, waiting} from './words.js';
 
 const READ_LIMIT_MILLIS = 15_000;
@@ -61,7 +61,7 @@ export function names() {
   const behind = view.groups.filter(pending).length;
   const all = [...view.groups].sort((a, b) => Number(pending(b)) - Number(pending(a))).flatMap(group => group.names.wanted.map(name => ({group, name})));
   const found = all.filter(({group, name}) => `${group.group} ${name.name} ${name.addresses}`.toLowerCase().includes(given('find').toLowerCase()));
-  return html`<h1 class=${behind ? 'degraded' : ''}>${behind ? `The names of ${count(behind, 'group')} aren't served everywhere yet` : 'Every server shows every name'} <small>${view.zone}, ${view.kept}</small></h1>
+  return html`<h1 class=${behind ? 'degraded' : ''}>${dated()}${behind ? `The names of ${count(behind, 'group')} aren't served everywhere yet` : all.length || view.records.length ? 'Every server shows every name' : 'There are no names yet'} <small>${view.zone}, ${view.kept}</small></h1>
     <p class="acts"><button ?disabled=${unreliable()} @click=${readNow}>Read now</button> ${button('repair-dns', {})}${button('set-records', {})} <span role="status">${reading}</span></p>
     ${all.length ? servers(view.groups) : nothing}
     ${view.records.length ? html`<h2>Records by hand</h2>${table('Records by hand', ['Name', 'Type', 'Region', '~Values', '#TTL', 'Acts'], view.records.map(byHand))}` : nothing}

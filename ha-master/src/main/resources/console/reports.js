@@ -15,8 +15,11 @@ const STEP_MILLIS = 600_000;
 /** @param {number} days */
 const period = days => days === 1 ? 'a day' : `${days} days`;
 
-/** @param {number} share */
-const nines = share => share >= 1 ? 'all' : (Math.floor(-Math.log10(1 - share) * 10) / 10).toFixed(1);
+/** @param {number} part */
+const nines = part => part >= 1 ? 'all' : (Math.floor(-Math.log10(1 - part) * 10) / 10).toFixed(1);
+
+/** So many groups of all, as the subject of a sentence. @param {number} some @param {number} all */
+const share = (some, all) => !some ? 'No group' : some === all ? 'Every group' : `${some} of ${all} groups`;
 
 /** @param {string} title @param {any[]} lines @param {(name: string) => any} show */
 const availability = (title, lines, show) => html`<h2>${title}</h2>${table(title, ['Name', '#Time with writes', '#Nines', '#Without writes', '#Failures', '#Planned', '#Longest'],
@@ -34,15 +37,15 @@ export function reports() {
   const failures = groups.reduce((sum, line) => sum + line.failures, 0);
   const rows = () => [['kind', 'name', 'availability', 'observed_ms', 'down_ms', 'failures', 'planned', 'longest_ms'], ...Object.entries({site: sites, group: groups})
     .flatMap(([kind, lines]) => lines.map(line => [kind, line.name, line.availability, line.observedMillis, line.downMillis, line.failures, line.planned, line.longestMillis]))];
-  return html`<div class="title"><h1>${failures ? count(failures, 'failure') : 'No failure'} in ${period(days)} ${fromMillis ? html`<small>the log counts from ${moment(fromMillis, 'day')} UTC</small>` : nothing}</h1>
+  return html`<div class="title"><h1>${failures ? count(failures, 'failure') : 'No failure'} in ${period(days)} ${fromMillis && groups.length ? html`<small>the log counts from ${moment(fromMillis, 'day')} UTC</small>` : nothing}</h1>
       <p class="acts">${DAYS.map(each => html`<a class="choice" aria-current=${each === days ? 'true' : nothing} href="/console/reports?days=${each}">${period(each)}</a>`)} ${saveButton('CSV', 'availability.csv', () => csv(rows()))}</p></div>
-    ${groups.length ? html`<p class="summary">${groups.length - worst.length} of ${count(groups.length, 'group')} took writes all the time.</p>` : nothing}
+    ${groups.length ? html`<p class="summary">${share(groups.length - worst.length, groups.length)} took writes all the time.</p>` : nothing}
     ${sites.length > 1 ? availability('Sites', sites, name => name) : nothing}
     ${phases.length ? html`<h2>Where the time of switches went</h2>${table('Phases', ['Phase', '#Switches', '#Median', '#Longest'],
       phases.toSorted((a, b) => ORDER.indexOf(a.name) - ORDER.indexOf(b.name)).map(phase => [PHASES[phase.name] ?? phase.name.replaceAll('_', ' '), phase.count, span(phase.medianMillis), span(phase.longestMillis)]))}` : nothing}
     ${worst.length ? availability('Groups, the worst first', worst.slice(0, MOST_ROWS), groupLink) : nothing}${leftOut(worst.length, 'the CSV has all')}
     ${outages.length ? html`<h2>Times without writes</h2>${table('Outages', ['Began (UTC)', 'Group', 'Switch', '#Lasted', 'By', '~Why'], outages.slice(0, MOST_ROWS).map(one => [
-      moment(one.startMillis, 'day'), one.group, html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${course(one)}</a>`, `${span(one.durationMillis)}${one.over ? '' : ', goes on'}`, one.by, one.cause]))}` : nothing}
+      moment(one.startMillis, 'day'), one.group, html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${course(one)}</a>`, `${span(one.durationMillis)}${one.over ? '' : ', goes on'}`, one.by, one.cause]), true)}` : nothing}
     ${leftOut(outages.length, 'hactl report')}`;
 }
 
@@ -56,9 +59,9 @@ export function drills() {
   const found = all.filter(group => group.name.toLowerCase().includes(given('find').toLowerCase()));
   const row = ({name, epoch, proved, drills: allowed}) => [groupLink(name), proved ? ago(proved.wallMillis, status.wallMillis) : html`<span class="state degraded">▲ never</span>`,
     proved ? html`<a href=${groupPath(name, 'switches', proved.epoch)}>${course(proved)}</a>` : '–', span(proved?.durationMillis ?? -1),
-    !proved ? '' : proved.drill ? 'a drill' : proved.kind === 'switchover' ? 'a planned switch' : 'in earnest', allowed,
+    !proved ? '–' : proved.drill ? 'a drill' : proved.kind === 'switchover' ? 'a planned switch' : 'in earnest', allowed,
     html`${allowed === 'none' ? nothing : button('drill', {group: name})}${allowed === 'kill' ? button('drill-kill', {group: name, epoch}) : nothing}`];
-  return html`<h1>${never ? `${never} of ${count(all.length, 'group')} ${never === 1 ? "hasn't" : "haven't"} switched within a year` : 'Every group has switched within a year'}</h1>
+  return html`<h1>${never && never < all.length ? `${share(never, all.length)} ${never === 1 ? "hasn't" : "haven't"}` : `${never ? 'No' : 'Every'} group has`} switched within a year</h1>
     <p class="summary">A recent switch proves that a group can switch. The oldest proof stands first.</p>
     ${filter('Filter by name', found.length, all.length)}
     ${table('Proofs', ['Group', 'Last proved', 'Switch', '#Took', 'How', 'Drills allowed', 'Acts'], found.slice(0, MOST_ROWS).map(row))}${leftOut(found.length, 'the filter finds them')}`;

@@ -2,6 +2,7 @@
 import {html, nothing} from './lit-html.js';
 import {atOnce, button} from './act.js';
 import {answer, picture} from './answers.js';
+import {dated} from './app.js';
 import {links} from './share.js';
 import {MOST_ROWS, count, groupLink, leftOut, moment, sitePath, span, table, waiting} from './words.js';
 
@@ -34,10 +35,10 @@ export function sites() {
   const unwell = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
   const ailing = site => status.groups.flatMap(group => group.unwellSites ?? []).filter(name => name === site.name).length;
   const unheard = status.sites.filter(site => silent(site.name)).map(site => site.name);
-  return html`<h1 class=${unheard.length ? 'degraded' : ''}>${unheard.length ? `Members in ${unheard.join(' and ')} aren't heard` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} heard`}</h1>
+  return html`<h1 class=${unheard.length ? 'degraded' : ''}>${dated()}${unheard.length ? `Members in ${unheard.join(' and ')} aren't heard` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} heard`}</h1>
     ${table('Sites', ['Site', '#Primaries', '#Members', '#Members unwell', '#Primaries with problems', '#Groups not heard there', 'State', 'Acts'], status.sites.map(site => [
       html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, ailing(site), unwell(site.name), silent(site.name),
-      [site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', '),
+      [site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', ') || '–',
       html`${button(site.paused ? 'resume' : 'pause', {site: site.name})}${button('evacuate', {site: site.name})}`]))}`;
 }
 
@@ -55,7 +56,7 @@ export function site(name) {
   const done = back ? moves.length - left : left;
   const unheard = silent(name);
   return html`<p class="crumbs"><a href="/console/sites">Sites</a> / ${name}</p>
-    <h1 class=${unheard ? 'degraded' : ''}>${name} has ${count(moves.length - left, 'primary', 'primaries')} <small>${unheard ? `▲ ${count(unheard, 'group')} with no member heard there` : ''}</small></h1>
+    <h1 class=${unheard ? 'degraded' : ''}>${dated()}${name} has ${count(moves.length - left, 'primary', 'primaries')} <small>${unheard ? `▲ ${count(unheard, 'group')} with no member heard there` : ''}</small></h1>
     ${pause ? html`<p class="summary">‖ Paused by ${pause.by} since ${moment(pause.wallMillis, 'day')}: ${pause.reason}</p>` : nothing}
     ${evacuation ? html`<p class="summary">${!back && left === moves.length ? 'All its groups have left' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.by} since ${moment(evacuation.wallMillis, 'day')}: ${evacuation.reason}</p>
       <p class="progress"><progress aria-label="Groups moved" max=${moves.length || 1} value=${done}></progress> ${done} of ${moves.length}, ${having('moving')} on the move</p>

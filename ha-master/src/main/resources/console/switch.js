@@ -5,11 +5,11 @@ import {button} from './act.js';
 import {answer, picture} from './answers.js';
 import {groupNames} from './names.js';
 import {address, copyButton, links} from './share.js';
-import {PHASES, advises, course, groupLink, iso, moment, span, table, waiting} from './words.js';
+import {PHASES, advises, course, groupLink, iso, moment, narrow, span, table, waiting} from './words.js';
 
-const WIDE = 920;
-const LEFT = 210;
-const RIGHT = 70;
+/** The timeline's width, where its bars begin, and the room for the last one's length. A phone has no column of beginnings. */
+const DESK = {wide: 920, left: 230, right: 70};
+const PHONE = {wide: 350, left: 140, right: 56};
 const ROW = 26;
 /** A phase that took more of the time than this is folded, so that the short ones beside it can be seen. */
 const LONGEST_SHARE = 0.75;
@@ -28,15 +28,17 @@ function bars(one, now) {
 /** @param {{name: string, fromMillis: number, toMillis: number}[]} all */
 function timeline(all) {
   if (!all.length) return nothing;
+  const {wide, left, right} = narrow() ? PHONE : DESK;
   const length = bar => bar.toMillis - bar.fromMillis;
   const end = Math.max(1, ...all.map(bar => bar.toMillis));
   const long = all.find(bar => length(bar) > LONGEST_SHARE * end && length(bar) < end);
   // The folded phase gets as much room as all others together.
   const saved = long ? 2 * length(long) - end : 0;
-  const x = ms => LEFT + (ms - (long ? saved * Math.min(1, Math.max(0, ms - long.fromMillis) / length(long)) : 0)) * (WIDE - LEFT - RIGHT) / (end - saved);
-  return html`<h2>Timeline</h2><div class="wide" tabindex="0" role="region" aria-label="Timeline"><svg class="timeline" viewBox="0 0 ${WIDE} ${all.length * ROW + 4}" width=${WIDE} role="img"
+  const x = ms => left + (ms - (long ? saved * Math.min(1, Math.max(0, ms - long.fromMillis) / length(long)) : 0)) * (wide - left - right) / (end - saved);
+  return html`<h2>Timeline</h2><div class="wide" tabindex="0" role="region" aria-label="Timeline"><svg class="timeline" viewBox="0 0 ${wide} ${all.length * ROW + 4}" width=${wide} role="img"
     aria-label=${all.map(bar => `${bar.name}: ${span(length(bar))}`).join(', ')}>${all.map((bar, i) => svg`<g transform="translate(0 ${i * ROW})">
-      <line class="tick" x1="0" x2=${WIDE} y1=${ROW} y2=${ROW}/><text y="17">${bar.name}</text><text class="small" x=${LEFT - 12} y="17" text-anchor="end">+${span(bar.fromMillis)}</text>
+      <line class="tick" x1="0" x2=${wide} y1=${ROW} y2=${ROW}/><text y="17">${bar.name}</text>
+      ${narrow() ? nothing : svg`<text class="small" x=${left - 12} y="17" text-anchor="end">+${Math.round(bar.fromMillis)} ms</text>`}
       <rect class="bar" x=${x(bar.fromMillis)} y="5" width=${Math.max(2, x(bar.toMillis) - x(bar.fromMillis))} height="16" rx="2"/>
       ${bar === long ? svg`<path class="fold" d="M${x(bar.fromMillis + length(bar) / 2)} 4 l-6 18 m14 -18 l-6 18"/>` : nothing}
       <text x=${x(bar.toMillis) + 8} y="17">${span(length(bar))}</text></g>`)}</svg></div>`;
@@ -88,8 +90,8 @@ export function oneSwitch(group, epoch) {
     ${timeline(bars(one, running))}
     ${one.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="soft">Clients still wrote while the candidate caught up. The time of the switch counts from its start.</p>` : nothing}
     <div class="two">
-      ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence))}</section>` : nothing}
+      ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence), true)}</section>` : nothing}
       ${now?.names.wanted.length ? html`<section><h2>DNS now, server by server</h2>${groupNames(now.names)}</section>` : nothing}</div>
     <h2>Steps, hooks and notes</h2>${table('Steps', ['Time', '#After', 'Step', '~What happened', '#Log index'],
-      one.events.map(event => [moment(event.wallMillis, 'fine'), span(event.wallMillis - one.events[0].wallMillis), event.kind, said(event), event.index]))}`;
+      one.events.map(event => [moment(event.wallMillis, 'fine'), span(event.wallMillis - one.events[0].wallMillis), event.kind, said(event), event.index]), true)}`;
 }

@@ -10,13 +10,14 @@ const FILTERS = {group: 'Group', member: 'Member', by: 'By (rule or operator)', 
 const TIMES = {since: 'Since (UTC)', until: 'Until (UTC)'};
 const MOST_SWITCHES = 500;
 const MOST_EVENTS = 20;
+const HOUR_MILLIS = 3_600_000;
 /** A storm is at least so many switches of one kind, each within so many ms of the next. */
 const STORM = {least: 5, gapMillis: 2_000};
 const HEADS = ['When (UTC)', 'Group', 'From', 'To', 'How', '#Took', 'DNS', 'By', '~Why'];
 
 /** @param {string} title @param {any[]} all */
 const list = (title, all) => table(title, HEADS, all.map(one => [moment(one.startedWallMillis, 'day'), html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>`,
-  one.from || '–', one.to || '?', one.kind, took(one), one.names, one.by, one.cause]));
+  one.from || '–', one.to || '?', one.kind, took(one), one.names, one.by, one.cause]), true);
 
 /** Cuts the log into storms, and the stretches between them. @param {any[]} all newest first */
 function stretches(all) {
@@ -39,9 +40,12 @@ function storm(all) {
   const end = Math.max(...all.map(one => one.startedWallMillis + Math.max(0, one.durationMillis)));
   const open = all.filter(one => one.outcome === 'under-way').length;
   const sites = [...new Set(all.map(one => one.site))];
-  return html`<details class="storm"><summary>${moment(first.startedWallMillis, 'day')} ${sites.length === 1 && sites[0] ? `site ${sites[0]}, ` : ''}${count(all.length, first.kind)} in ${span(end - first.startedWallMillis)}${open ? `, ${open} under way` : ''}</summary>
+  return html`<details class="storm"><summary>${moment(first.startedWallMillis, 'day')} · ${sites.length === 1 && sites[0] ? `site ${sites[0]}, ` : ''}${count(all.length, first.kind)} in ${span(end - first.startedWallMillis)}${open ? `, ${open} under way` : ''}</summary>
     ${list(`Storm at log index ${first.events[0].index}`, all)}</details>`;
 }
+
+/** This page, from an hour before a moment on. @param {number} ms */
+const earlier = ms => `/console/switches?${new URLSearchParams([...new URLSearchParams(location.search), ['since', iso(ms - HOUR_MILLIS).slice(0, 16)]])}`;
 
 /** The newest of all groups, or what the address asks for. */
 export function switches() {
@@ -49,17 +53,19 @@ export function switches() {
   for (const name in FILTERS) if (given(name)) query.set(name, given(name));
   for (const name in TIMES) if (Date.parse(`${given(name)}Z`) > 0) query.set(name, String(Date.parse(`${given(name)}Z`)));
   const asked = answer(`/v1/log?${query}`, 3_000);
-  const {switches: all = [], events = [], more} = asked.data ?? {};
-  const made = all.filter(one => one.kind !== 'adoption').length;
+  const {switches: all = [], events = [], more, cutWallMillis} = asked.data ?? {};
   const failovers = all.filter(one => one.kind === 'failover').length;
+  const others = all.filter(one => one.kind !== 'adoption').length - failovers;
+  const made = [failovers && count(failovers, 'failover'), others && count(others, `${failovers ? 'other ' : ''}switch`, `${failovers ? 'other ' : ''}switches`)].filter(Boolean).join(' and ');
   const box = (name, title, type) => html`<label>${title} <input type=${type} .value=${given(name)} @change=${event => give(name, event.target.value.trim())}></label>`;
   const rows = () => [['began', 'group', 'epoch', 'from', 'to', 'kind', 'outcome', 'duration_ms', 'dns', 'by', 'cause'],
     ...all.map(one => [iso(one.startedWallMillis), one.group, one.epoch, one.from, one.to, one.kind, one.outcome, one.durationMillis, one.names, one.by, one.cause])];
-  return html`<div class="title"><h1>${!asked.data ? 'Switches' : made ? `${more ? 'The newest ' : ''}${count(made, 'switch', 'switches')}, ${count(failovers, 'failover')} among them` : 'No switch'}</h1>
+  return html`<div class="title"><h1>${!asked.data ? 'Switches' : `${more && made ? 'The newest ' : ''}${made || 'No switch'}`}
+      ${cutWallMillis && !more ? html`<small>since ${moment(cutWallMillis, 'day')} UTC; <a href=${earlier(cutWallMillis)}>read an hour further back</a></small>` : nothing}</h1>
       <p class="acts">${saveButton('CSV', 'switches.csv', () => csv(rows()))} ${saveButton('JSON', 'switches.json', () => JSON.stringify(all, null, 2))}</p></div>
     <p class="filter many">${Object.entries(FILTERS).map(([name, title]) => box(name, title, 'search'))}${Object.entries(TIMES).map(([name, title]) => box(name, title, 'datetime-local'))}</p>
     ${asked.error ? html`<p role="alert">${asked.error}</p>` : nothing}
     ${stretches(all).map(part => part.storm ? storm(part.all) : list(`Switches from log index ${part.all.at(-1).events[0].index}`, part.all))}
     ${events.length ? html`<h2>The last other decisions and acts</h2>${table('Other decisions', ['When (UTC)', 'Group', 'What', 'By', '~Said'],
-      events.slice(0, MOST_EVENTS).map(event => [moment(event.wallMillis, 'day'), event.group ? groupLink(event.group) : 'the fleet', event.kind, event.by, event.text]))}` : nothing}`;
+      events.slice(0, MOST_EVENTS).map(event => [moment(event.wallMillis, 'day'), event.group ? groupLink(event.group) : 'the fleet', event.kind, event.by, event.text]), true)}` : nothing}`;
 }

@@ -80,6 +80,9 @@ export const groupLink = name => html`<a href=${groupPath(name)}>${name}</a>`;
 /** @param {string} name */
 export const sitePath = name => `/console/sites/${encodeURIComponent(name)}`;
 
+/** Whether the page is as narrow as a phone's. */
+export const narrow = () => matchMedia('screen and (max-width: 640px)').matches;
+
 /** A part of the page's state, which stands in its address. @param {string} name */
 export const given = name => new URLSearchParams(location.search).get(name) ?? '';
 
@@ -89,10 +92,11 @@ export const given = name => new URLSearchParams(location.search).get(name) ?? '
  * @param {string} title for screen readers
  * @param {string[]} heads a leading # marks a column of numbers, a leading ~ one of sentences; 'Acts' isn't shown
  * @param {any[][]} rows
+ * @param {boolean} [stacked] its cells need no heads, so a phone shows each row in lines
  */
-export function table(title, heads, rows) {
+export function table(title, heads, rows, stacked) {
   const kind = i => heads[i] === 'Acts' ? 'acts' : ({'#': 'number', '~': 'prose'})[heads[i][0]] ?? '';
-  return html`<div class="wide" tabindex="0" role="region" aria-label=${title}><table>
+  return html`<div class="wide" tabindex="0" role="region" aria-label=${title}><table class=${stacked ? 'told' : nothing}>
     <tr>${heads.map((head, i) => html`<th class=${kind(i)}><span class=${head === 'Acts' ? 'unseen' : ''}>${head.replace(/^[#~]/, '')}</span></th>`)}</tr>
     ${rows.map(row => html`<tr>${row.map((cell, i) => html`<td class=${kind(i)}>${cell}</td>`)}</tr>`)}</table></div>`;
 }
