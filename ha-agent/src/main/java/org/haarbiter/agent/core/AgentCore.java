@@ -140,9 +140,7 @@ public final class AgentCore {
         }
         fences.seen(observation, before != null && !before.instance().equals(observation.instance()), began);
         if (Fences.takesCommands(observation)) {
-            if (observation.answered()) {
-                steps.seen(before, observation, goal, probes.answeredNanos(), shows);
-            }
+            steps.seen(before, observation, goal, probes.answeredNanos(), shows);
             history.seen(before, observation, goal);
         }
     }

@@ -125,7 +125,7 @@ final class History {
                     || now.instance().equals(wholeInstance)
                     || (neverAdopted && now.receiving());
         }
-        if (!sourceSeen) {
+        if (!sourceSeen && now.told()) {
             sourceSeen = true;
             // Of a group that was never adopted nobody knows what a replica that doesn't receive has dropped; one that
             // never held anything has dropped nothing.

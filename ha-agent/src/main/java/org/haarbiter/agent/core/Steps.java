@@ -118,17 +118,29 @@ final class Steps {
     // What was seen.
 
     /**
-     * Takes an answer of the server.
+     * Takes an observation of a server that takes commands.
      *
      * @param began when the server was asked
      * @param shows the time up to which the effects of finished steps show in the observation
      */
     void seen(@Nullable Observation before, Observation now, @Nullable Goal wish, long began, long shows) {
+        Step step = unconfirmed;
+        // A seal is worth as much as the position that comes with it.
+        boolean tells = step instanceof Step.Seal ? now.told() : now.answered();
+        if (!tells
+                && step != null
+                && wish != null
+                && (step.epoch() != wish.epoch() || (step instanceof Step.Seal && wish.role() == Role.REPLICA))) {
+            // Nobody waits for this step any more, and the next one may be what makes the server answer.
+            unconfirmed = null;
+        }
+        if (!now.answered()) {
+            return;
+        }
         boolean open = wish != null && hold.openEpoch() > 0 && hold.openEpoch() == wish.epoch();
         hold = hold.seen(now, began);
-        Step step = unconfirmed;
         // An order to open writes that had its lease may still be carried out after the fence.
-        if (step != null && shows >= confirmableNanos && !(running instanceof Step.Promote)) {
+        if (step != null && tells && shows >= confirmableNanos && !(running instanceof Step.Promote)) {
             unconfirmed = null;
             hold = hold.confirmed(step, now);
         }
@@ -365,7 +377,8 @@ final class Steps {
     }
 
     private void confirmLater(Step step, long nowNanos) {
+        // A fence is repeated until it is confirmed. Counted from each, a slow server's answers would all be too old.
+        confirmableNanos = step.equals(unconfirmed) ? confirmableNanos : nowNanos;
         unconfirmed = step;
-        confirmableNanos = nowNanos;
     }
 }

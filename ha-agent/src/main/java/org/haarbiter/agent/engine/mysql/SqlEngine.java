@@ -1291,16 +1291,17 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             return null;
         }
         return withWarning(observation(
-                before.state(),
-                before.detail(),
-                before.instance(),
-                readProbe(results.get(from)),
-                fresh(results, from),
-                before.lagMillis(),
-                before.sourceHeardMillis(),
-                before.waitingMillis(),
-                before.problems(),
-                before.fitness()));
+                        before.state(),
+                        before.detail(),
+                        before.instance(),
+                        readProbe(results.get(from)),
+                        fresh(results, from),
+                        before.lagMillis(),
+                        before.sourceHeardMillis(),
+                        before.waitingMillis(),
+                        before.problems(),
+                        before.fitness())
+                .toldByServer(true));
     }
 
     /** True if the newest probe showed everything up to the position as applied. That stays true for the same process. */

@@ -256,11 +256,11 @@ public final class Watched<S> {
         return last;
     }
 
-    /** The newest observation if it shows this instance as running, otherwise null. A command can't judge that by itself. */
+    /** The newest observation if it shows this instance as running, be it that it refuses clients; otherwise null. A command can't judge that by itself. */
     public @Nullable Observation lastRunning(String instance) {
         Observation before = last;
         return before != null
-                        && before.state() == ServerState.RUNNING
+                        && (before.state() == ServerState.RUNNING || before.state() == ServerState.REFUSING)
                         && before.instance().equals(instance)
                 ? before
                 : null;

@@ -131,6 +131,17 @@ class WatchedTest {
     }
 
     @Test
+    void aCommandsOwnLookCountsWhileTheServerRefusesProbes() {
+        server.probe(null);
+        server.probe(Unanswered.absent("no port"));
+        assertThat(server.watched.lastRunning("run 1"))
+                .extracting(Observation::state)
+                .isEqualTo(ServerState.REFUSING);
+        server.probe(Unanswered.unreachable("no route"));
+        assertThat(server.watched.lastRunning("run 1")).isNull();
+    }
+
+    @Test
     void anAnswerToAQuestionFromBeforeAnOpeningSparesNoServer() {
         server.probe(null);
         assertThat(server.watched.openings().closed()).isTrue();
