@@ -4,6 +4,7 @@ import java.util.Objects;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +41,8 @@ public record Heard(
      * @param attachedNanos since when the server has as many acknowledgers as now
      * @param requiredNanos when it was first heard that the server's commits wait for as many acknowledgements as now
      * @param followsNanos since when the server receives from its present source; {@link Long#MAX_VALUE} while it receives from none
-     * @param closedNanos since when the server was heard to take no writes; {@link Long#MAX_VALUE} while it takes them
+     * @param closedNanos since when the server was heard to take no writes; {@link Long#MAX_VALUE} while it takes them. It
+     *     counts anew from the end of a process, which may have been opened unheard
      * @param openedNanos since when the member reports being open under its present epoch; {@link Long#MAX_VALUE} while it isn't open
      */
     public record Since(
@@ -94,6 +96,7 @@ public record Heard(
         Sighting last = before.sighting();
         boolean sameInstance = last.instance().equals(sighting.instance());
         boolean sameState = last.state() == sighting.state() && sameInstance;
+        boolean ended = last.state() != ServerState.DEAD && (!sameInstance || sighting.state() == ServerState.DEAD);
         boolean sameRequired = last.acknowledgersRequired() == sighting.acknowledgersRequired() && sameInstance;
         boolean sameSource = sameInstance && Objects.equals(last.source(), sighting.source());
         boolean sameKind = last.positionKind() == kind;
@@ -127,7 +130,7 @@ public record Heard(
                                 : Long.MAX_VALUE,
                         sighting.writable()
                                 ? Long.MAX_VALUE
-                                : Math.min(before.since().closedNanos(), arrivedNanos),
+                                : ended ? arrivedNanos : Math.min(before.since().closedNanos(), arrivedNanos),
                         sighting.openEpoch() == 0
                                 ? Long.MAX_VALUE
                                 : sighting.openEpoch() == last.openEpoch()
