@@ -344,7 +344,7 @@ public final class ZoneOfState {
                 problem = e.getMessage();
             }
             if (problem != null) {
-                // They were checked before they came into the log, maybe by another version.
+                // They were checked before they came into the log, but perhaps against other DNS settings.
                 LOG.error("the records that were set by hand at {} can't stand in the zone: {}", name, problem);
             }
             if (problem != null || sets.isEmpty()) {

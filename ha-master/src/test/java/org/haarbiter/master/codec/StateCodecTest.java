@@ -3,13 +3,13 @@ package org.haarbiter.master.codec;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -254,28 +254,27 @@ class StateCodecTest {
     }
 
     @Test
-    void aSnapshotFromBeforeGroupsCouldBeExpectedIsRead() throws IOException {
-        byte[] old = "{\"groups\":{},\"fleetPause\":null,\"recent\":[]}".getBytes(StandardCharsets.UTF_8);
-        assertThat(codec.state(old)).isEqualTo(ClusterState.empty());
-    }
-
-    @Test
-    void aSnapshotFromBeforeTheLogKnewWhoIsWellLeavesNobodyOut() throws IOException {
+    void aSnapshotWithAnUnknownOrMissingFieldIsRejected() throws IOException {
         ClusterState state = ClusterState.empty();
         for (Entry entry : history()) {
             state = entry.applyTo(state, 7);
         }
-        ObjectNode snapshot = (ObjectNode) new ObjectMapper().readTree(codec.state(state));
-        snapshot.remove("namesIndex");
-        snapshot.remove("records");
-        snapshot.remove("endpoints");
-        snapshot.path("groups").forEach(group -> ((ObjectNode) group).remove("serving"));
-
-        ClusterState read = codec.state(new ObjectMapper().writeValueAsBytes(snapshot));
-
-        assertThat(Objects.requireNonNull(read.group("g")).names().serving())
-                .isEqualTo(new Serving(new TreeSet<>(Set.of("a", "b")), new TreeMap<>()));
-        assertThat(read.namesIndex()).isZero();
+        ObjectMapper json = new ObjectMapper();
+        ObjectNode snapshot = (ObjectNode) json.readTree(codec.state(state));
+        for (String pointer : List.of("", "/groups/g", "/groups/g/policy", "/groups/g/history", "/fleetPause")) {
+            ObjectNode extended = snapshot.deepCopy();
+            ((ObjectNode) extended.at(pointer)).put("surprise", 1);
+            assertThatThrownBy(() -> codec.state(json.writeValueAsBytes(extended)))
+                    .isInstanceOf(IOException.class)
+                    .hasMessageContaining("surprise");
+            for (Map.Entry<String, JsonNode> field : snapshot.at(pointer).properties()) {
+                ObjectNode reduced = snapshot.deepCopy();
+                ((ObjectNode) reduced.at(pointer)).remove(field.getKey());
+                assertThatThrownBy(() -> codec.state(json.writeValueAsBytes(reduced)), "%s/%s", pointer, field.getKey())
+                        .isInstanceOf(IOException.class)
+                        .hasMessageContaining(field.getKey());
+            }
+        }
     }
 
     @Test
@@ -297,23 +296,12 @@ class StateCodecTest {
     void whatThisVersionDoesNotKnowIsRefused() {
         for (String text : List.of(
                 "{\"kind\":\"group-renamed\",\"group\":\"g\"}",
-                "{\"kind\":\"paused\",\"group\":\"g\",\"by\":\"me\",\"reason\":\"r\",\"wallMillis\":1,\"until\":2}",
-                "{\"kind\":\"paused\",\"group\":\"g\"}",
+                "{\"kind\":\"paused\",\"group\":\"g\",\"by\":\"me\",\"reason\":\"r\",\"wallMillis\":1,\"forMillis\":0,\"until\":2}",
+                "{\"kind\":\"paused\",\"group\":\"g\",\"by\":\"me\",\"reason\":\"r\",\"wallMillis\":1}",
                 "no json")) {
             assertThatThrownBy(() -> codec.entry(text.getBytes(StandardCharsets.UTF_8)))
                     .as(text)
                     .isInstanceOf(IOException.class);
         }
-    }
-
-    @Test
-    void aPauseThatWasWrittenBeforeOneCouldEndByItselfHasNoEnd() throws IOException {
-        byte[] before = "{\"kind\":\"paused\",\"group\":\"g\",\"by\":\"me\",\"reason\":\"work\",\"wallMillis\":7}"
-                .getBytes(StandardCharsets.UTF_8);
-        assertThat(codec.entry(before)).isEqualTo(new FleetEntries.Paused("g", "me", "work", 7, 0));
-        ClusterState paused = new FleetEntries.Paused("", "me", "work", 7, 0).applyTo(ClusterState.empty(), 1);
-        String old = new String(codec.state(paused), StandardCharsets.UTF_8).replace(",\"untilMillis\":0", "");
-        assertThat(old).doesNotContain("untilMillis");
-        assertThat(codec.state(old.getBytes(StandardCharsets.UTF_8))).isEqualTo(paused);
     }
 }

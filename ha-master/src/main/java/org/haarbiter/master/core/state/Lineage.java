@@ -19,7 +19,7 @@ import java.util.TreeSet;
  */
 public record Lineage(List<String> writers, String opened, SortedSet<String> parted) {
 
-    /** The lineage of a group that was adopted by a master of the previous version. */
+    /** A lineage whose writers are unknown, so that every transaction counts as promised. */
     public static final Lineage UNKNOWN = new Lineage(List.of(""), "", Collections.emptySortedSet());
 
     /** Copies the collections. */
