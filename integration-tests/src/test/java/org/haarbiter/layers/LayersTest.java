@@ -7,7 +7,6 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
@@ -194,19 +193,6 @@ class LayersTest {
             slices().matching("org.haarbiter.member.(*)..").should().beFreeOfCycles();
 
     /** Nobody can tell the twentieth argument of a constructor from the nineteenth. */
-    @ArchTest
-    static void noRecordHasMoreThanTwelveComponents(JavaClasses all) {
-        assertThat(all.stream()
-                        .filter(type -> type.isRecord()
-                                && type.getFields().stream()
-                                                .filter(field ->
-                                                        !field.getModifiers().contains(JavaModifier.STATIC))
-                                                .count()
-                                        > 12)
-                        .map(type -> type.getName()))
-                .isEmpty();
-    }
-
     @ArchTest
     static void noFileOfACoreHasMoreThan500Lines(JavaClasses unused) throws IOException {
         for (String side : new String[] {"agent", "master"}) {

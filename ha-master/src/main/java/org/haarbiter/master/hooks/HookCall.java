@@ -56,8 +56,7 @@ record HookCall(Group group, Switch of) {
     FleetEntries.HookRan ran(String text, SortedMap<String, String> details, long wallMillis) {
         TreeMap<String, String> all = new TreeMap<>(details);
         all.put("hook", word());
-        all.put(FleetEntries.HookRan.OF, Long.toString(index()));
-        return new FleetEntries.HookRan(group.name(), of.epoch(), text, all, wallMillis);
+        return new FleetEntries.HookRan(group.name(), of.epoch(), index(), text, all, wallMillis);
     }
 
     /** The environment variables for the hook's executable. */

@@ -161,7 +161,7 @@ class StateCodecTest {
                 new SwitchEntries.SwitchoverScheduled("g", new Orders.Scheduled("b", 9, "me", "tonight"), 6),
                 new SwitchEntries.SwitchoverUnscheduled("g", 9, "me", "another night", 6),
                 new SwitchEntries.SwitchoverScheduled("g", new Orders.Scheduled(null, 19, "me", "tonight"), 6),
-                new FleetEntries.HookRan("g", 1, "it ended well", details, 6),
+                new FleetEntries.HookRan("g", 1, 5, "it ended well", details, 6),
                 new MemberEntries.MemberAway("g", 1, "c", "dead", 6),
                 new MemberEntries.MemberRemoved(
                         "g", 1, "c", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9", "me", "its host is gone", 6),
@@ -184,16 +184,17 @@ class StateCodecTest {
                         "m4 (10.0.0.4:7101)", MasterChange.ADDED, "", "me", "m1's host is old", 9),
                 new FleetEntries.MasterChanged("m1 (10.0.0.1:7101)", MasterChange.STAYS, "no quorum", "me", "old", 9),
                 new SwitchEntries.SwitchStarted(
-                        "g", 1, Trigger.MANUAL, true, "b", "c", false, 0, "me", "test", details, 10),
+                        "g", 1, Trigger.MANUAL, true, "b", "c", false, 0, true, "me", "test", details, 10),
                 new SwitchEntries.SwitchAbandoned("g", 2, "too slow", 11),
                 new SwitchEntries.SwitchStarted(
-                        "g", 2, Trigger.PRIMARY_DEAD, false, null, null, false, 2, "rule", "dead", details, 12),
+                        "g", 2, Trigger.PRIMARY_DEAD, false, null, null, false, 2, false, "rule", "dead", details, 12),
                 new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
                 new SwitchEntries.CandidateChosen(
                         "g",
                         3,
                         "b",
                         "boot/3/4",
+                        "id-b",
                         "",
                         new java.util.TreeSet<>(java.util.Set.of("c")),
                         "proof",

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -79,7 +78,7 @@ class HookRunsTest {
             next.add(name);
         }
 
-        synchronized void begin(String name, Map<String, String> evidence) {
+        synchronized void begin(String name, boolean hookAfter) {
             long epoch = group(name).epoch();
             apply(new SwitchEntries.SwitchStarted(
                     name,
@@ -90,16 +89,17 @@ class HookRunsTest {
                     null,
                     false,
                     1,
+                    hookAfter,
                     "rule PRIMARY_DEAD",
                     "its process has ended",
-                    new TreeMap<>(evidence),
+                    new TreeMap<>(),
                     1));
         }
 
         synchronized void complete(String name) {
             long epoch = group(name).epoch();
             apply(new SwitchEntries.CandidateChosen(
-                    name, epoch, "b", "2", "", new TreeSet<>(), "proof", new TreeMap<>(), 1));
+                    name, epoch, "b", "2", "", "", new TreeSet<>(), "proof", new TreeMap<>(), 1));
             apply(new SwitchEntries.SwitchCompleted(name, epoch, new TreeMap<>(), 1));
             apply(new NameEntries.NamesPublished(name, epoch, new TreeMap<>(), 1));
         }
@@ -107,7 +107,7 @@ class HookRunsTest {
         synchronized void switchNext(int most) {
             for (int i = 0; i < most && !next.isEmpty(); i++) {
                 String name = next.remove(next.size() - 1);
-                begin(name, Map.of("hook_after", "due"));
+                begin(name, true);
                 complete(name);
             }
         }
@@ -159,7 +159,7 @@ class HookRunsTest {
         Log log = new Log();
         log.adopt("g");
         for (int i = 0; i < 2; i++) {
-            log.begin("g", Map.of("hook_after", "due"));
+            log.begin("g", true);
             log.complete("g");
         }
         try (HookRuns runs = new HookRuns(new HookSettings(null, TRUE, 10_000, true, 0), log)) {
@@ -195,7 +195,7 @@ class HookRunsTest {
         log.adopt("g");
         log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", 1));
         log.apply(new SwitchEntries.PreparationEnded("g", 1, "too slow", 1));
-        log.begin("g", Map.of());
+        log.begin("g", false);
         assertThat(log.group("g").switches().underWay()).isNotNull();
         log.complete("g");
         assertThat(log.group("g").switches().list()).isEmpty();

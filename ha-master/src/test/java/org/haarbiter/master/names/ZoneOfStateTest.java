@@ -104,11 +104,23 @@ class ZoneOfStateTest {
 
         commit(new SwitchEntries.SwitchCompleted("orders", 1, new TreeMap<>(), 2));
         ZoneContents sealing = commit(new SwitchEntries.SwitchStarted(
-                "orders", 1, Trigger.PRIMARY_DEAD, false, null, null, false, 1, "rule", "dead", new TreeMap<>(), 3));
+                "orders",
+                1,
+                Trigger.PRIMARY_DEAD,
+                false,
+                null,
+                null,
+                false,
+                1,
+                false,
+                "rule",
+                "dead",
+                new TreeMap<>(),
+                3));
         assertThat(says(sealing, "orders-rw")).containsExactly("10.0.0.1");
         assertThat(says(sealing, "_ha-epoch.orders")).containsExactly("1");
         ZoneContents chosen = commit(new SwitchEntries.CandidateChosen(
-                "orders", 2, "b", "boot/2", "", new TreeSet<>(List.of("b", "c")), "proof", new TreeMap<>(), 4));
+                "orders", 2, "b", "boot/2", "", "", new TreeSet<>(List.of("b", "c")), "proof", new TreeMap<>(), 4));
         assertThat(says(chosen, "orders-rw")).containsExactly("10.0.0.2");
         assertThat(says(chosen, "_ha-epoch.orders")).containsExactly("2");
         assertThat(chosen.serial()).isEqualTo(index);

@@ -136,12 +136,13 @@ public record Plan(
                         null,
                         false,
                         0,
+                        false,
                         BY,
                         BY,
                         nothing,
                         view.wallMillis()),
                 new SwitchEntries.CandidateChosen(
-                        group.name(), epoch, to, "", "", followers, BY, nothing, view.wallMillis()),
+                        group.name(), epoch, to, "", "", "", followers, BY, nothing, view.wallMillis()),
                 new SwitchEntries.SwitchCompleted(group.name(), epoch, nothing, view.wallMillis())));
         if (PlannedSwitch.primaryIsWell(view, group)) {
             entries.add(

@@ -326,6 +326,7 @@ final class SwitchCommands {
                         null,
                         acceptDataLoss,
                         0,
+                        view.limits().hooks().after(),
                         command.by(),
                         command.reason(),
                         view.evidence(),

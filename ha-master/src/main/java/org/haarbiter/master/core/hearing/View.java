@@ -12,7 +12,6 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Site;
 import org.haarbiter.master.core.state.Streak;
-import org.haarbiter.master.core.state.Switches;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
@@ -453,9 +452,6 @@ public record View(
     public SortedMap<String, String> evidence() {
         TreeMap<String, String> evidence = new TreeMap<>();
         heard.forEach((member, last) -> evidence.put("saw_" + member, describe(member, last)));
-        if (limits.hooks().after()) {
-            evidence.put(Switches.HOOK_DUE, "due");
-        }
         return evidence;
     }
 

@@ -350,13 +350,13 @@ public final class Choice {
         }
         TreeMap<String, String> evidence = new TreeMap<>(view.evidence());
         evidence.putAll(view.remembered().times());
-        evidence.put(CandidateChosen.WRITER, candidate.sighting().serverId());
         return new Act(
                 new CandidateChosen(
                         group.name(),
                         group.epoch(),
                         candidate.sighting().member(),
                         candidate.sighting().instance(),
+                        candidate.sighting().serverId(),
                         upTo.toString(),
                         behind,
                         proof,

@@ -84,6 +84,7 @@ final class Preparation {
                         ahead ? vanguard : null,
                         false,
                         0,
+                        view.limits().hooks().after(),
                         preparing.by(),
                         preparing.reason(),
                         view.evidence(),

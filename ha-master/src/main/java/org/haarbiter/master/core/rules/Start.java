@@ -66,6 +66,7 @@ final class Start {
                         null,
                         false,
                         trigger.isFailover() ? view.nextInARow() : 0,
+                        view.limits().hooks().after(),
                         "rule " + trigger.name(),
                         cause,
                         view.evidence(),

@@ -229,15 +229,14 @@ public final class FleetEntries {
      *
      * @param name the group
      * @param epoch the epoch of the switch
+     * @param dueIndex the index of the log entry that made the hook due
      * @param text how the hook ended
-     * @param details the hook, the entry that it ran for, and its output
+     * @param details the hook and its output; for the audit log only
      */
     @Entry.Kind("hook-ran")
-    public record HookRan(String name, long epoch, String text, SortedMap<String, String> details, long wallMillis)
+    public record HookRan(
+            String name, long epoch, long dueIndex, String text, SortedMap<String, String> details, long wallMillis)
             implements AtAnyEpoch {
-        /** The detail that holds the index of the log entry that made the hook due. */
-        public static final String OF = "of";
-
         /** Copies the details. */
         public HookRan {
             details = Collections.unmodifiableSortedMap(new TreeMap<>(details));
@@ -247,10 +246,9 @@ public final class FleetEntries {
         public ClusterState applyTo(ClusterState state, long index) {
             AuditEvent event = new AuditEvent(index, wallMillis, name, epoch, "hook-ended", "arbiter", text, details);
             Group present = state.group(name);
-            long of = Long.parseLong(details.getOrDefault(OF, "0"));
             return present == null
                     ? state.withEvent(event)
-                    : state.with(present.withSwitches(present.switches().hookRan(of)), event);
+                    : state.with(present.withSwitches(present.switches().hookRan(dueIndex)), event);
         }
     }
 

@@ -182,6 +182,8 @@ public final class SwitchEntries {
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
      * @param failovers the number of the group's automatic failovers in a row, this one included; 0 if this switch is no such
      *     failover
+     * @param hookAfter true if a hook must run after the switch, even if another leader completes the switch
+     * @param evidence the facts that were seen; for the audit log only
      */
     @Entry.Kind("switch-started")
     public record SwitchStarted(
@@ -193,6 +195,7 @@ public final class SwitchEntries {
             @Nullable String vanguard,
             boolean acceptDataLoss,
             int failovers,
+            boolean hookAfter,
             String by,
             String cause,
             SortedMap<String, String> evidence,
@@ -253,7 +256,7 @@ public final class SwitchEntries {
                     target == null ? "" : target,
                     by,
                     cause,
-                    evidence.containsKey(Switches.HOOK_DUE),
+                    hookAfter,
                     null);
             return state.with(
                     present.withEpoch(baseEpoch + 1, phase)
@@ -267,11 +270,12 @@ public final class SwitchEntries {
      * The next primary is chosen. From here on only this candidate may get a lease.
      *
      * @param instance the candidate's server process; no other process may open under this epoch
+     * @param writer the candidate's server ID, as it appears in the transactions that it writes; empty if unknown
      * @param upTo the position that the candidate must have applied before it opens
      * @param behind the members whose whole history is part of the candidate's. Every other follower is away from here on, since
      *     its extra writes would silently part its history from the new primary's
      * @param proof why no acknowledged write is lost, or a statement that some may be lost
-     * @param evidence the facts that were seen, and {@link #WRITER}
+     * @param evidence the facts that were seen; for the audit log only
      */
     @Entry.Kind("candidate-chosen")
     public record CandidateChosen(
@@ -279,18 +283,13 @@ public final class SwitchEntries {
             long epoch,
             String candidate,
             String instance,
+            String writer,
             String upTo,
             SortedSet<String> behind,
             String proof,
             SortedMap<String, String> evidence,
             long wallMillis)
             implements AtEpoch {
-        /**
-         * The evidence key for the candidate's lasting identity. A separate field would be refused by a master of the previous version,
-         * which reads the same log during an upgrade.
-         */
-        public static final String WRITER = "writer";
-
         /** Copies the collections. */
         public CandidateChosen {
             behind = Collections.unmodifiableSortedSet(new TreeSet<>(behind));
@@ -325,7 +324,7 @@ public final class SwitchEntries {
             }
             String floor = present.promised(present.positionKind().parse(upTo)).toString();
             next = next.withPrimary(candidate, instance, present.acknowledgers(), floor, new Phase.Promoting(upTo))
-                    .withLineage(present.history().lineage().chosen(evidence.getOrDefault(WRITER, ""), parted));
+                    .withLineage(present.history().lineage().chosen(writer, parted));
             // The new primary has no list yet. Under this epoch it can't go on without masters until the log says that
             // it has.
             next = next.withAcknowledgers(next.acknowledgersAtFirst())
@@ -333,6 +332,7 @@ public final class SwitchEntries {
                     .withSwitches(next.switches().chosen(candidate));
             TreeMap<String, String> details = new TreeMap<>(evidence);
             details.put("candidate", candidate);
+            details.put("writer", writer);
             details.put("up_to", upTo);
             details.put("proof", proof);
             return state.with(

@@ -13,9 +13,6 @@ import org.jspecify.annotations.Nullable;
  *     switch and after a planned switch that was given up before it began
  */
 public record Switches(List<Switch> list) {
-    /** The evidence key which says that a hook is to be run after the switch, so that a later leader knows it, too. */
-    public static final String HOOK_DUE = "hook_after";
-
     /** No switches. */
     public static final Switches NONE = new Switches(List.of());
 
