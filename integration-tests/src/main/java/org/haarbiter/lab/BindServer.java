@@ -209,7 +209,7 @@ public final class BindServer implements AutoCloseable {
     }
 
     /** Looks up a name's address with a single query, which a busy machine may leave unanswered. */
-    Optional<String> lookUpOnce(String name) throws IOException {
+    private Optional<String> lookUpOnce(String name) throws IOException {
         try {
             return host.call(() -> {
                 try (NameLookup lookup = new NameLookup(address, Name.fromString(name, Name.root), ANSWER_LIMIT)) {
@@ -236,12 +236,6 @@ public final class BindServer implements AutoCloseable {
     /** Sends SIGKILL and returns at once. */
     public void kill9() {
         process.kill9();
-    }
-
-    /** Stops the server cleanly and waits for its end. */
-    public void stop() throws IOException {
-        process.terminate();
-        process.awaitEnd(Duration.ofSeconds(20));
     }
 
     /** Kills the server, waits for its end and removes the address that was added for it. */

@@ -32,6 +32,7 @@ import org.haarbiter.words.Position;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Unreached;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -127,6 +128,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aFencedServerIsOpenedDrainedAndOpenedAgain() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -161,6 +163,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aDrainThatIsHeldUpThrowsAndLeavesWritesOpen() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -182,6 +185,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     abstract AutoCloseable holdUp(S server) throws Exception;
 
     @Test
+    @Tag("gate")
     void withoutPermissionWritesStayClosed() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -193,6 +197,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aPositionThatIsNeverReachedKeepsWritesClosed() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -205,6 +210,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     abstract String unreachable();
 
     @Test
+    @Tag("gate")
     void deathIsNoticedAndARestartIsAnotherInstance() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -246,6 +252,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aFrozenServerIsHungAndRunsAgainWhenThawed() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -262,6 +269,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aFrozenServerIsFencedByKillingIt() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -276,6 +284,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void wrongCredentialsAreNoReasonToAct() throws Exception {
         seats(1);
         Seat<S> stranger = seat(seats.get(0).server, "wrong");
@@ -290,6 +299,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     abstract String accountStatement();
 
     @Test
+    @Tag("gate")
     void whetherAReplicaCouldFollowIsKnownBeforehand() throws Exception {
         seats(2);
         Seat<S> other = seats.get(0);
@@ -315,6 +325,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     abstract void changeReplicationPassword(S server) throws Exception;
 
     @Test
+    @Tag("gate")
     void aDrillKillsTheServer() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -325,6 +336,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aServerThatWasNeverReachedIsUnknown() throws Exception {
         seats(1);
         seats.get(0).server.kill9();
@@ -337,6 +349,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aSettingThatBreaksAPromiseIsAProblemWithWhatToDo() throws Exception {
         seats(1);
         S server = seats.get(0).server;
@@ -364,6 +377,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void tooManyConnectionsIsRefusing() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);
@@ -396,6 +410,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     abstract String connectionsSetting();
 
     @Test
+    @Tag("gate")
     void aFailoverLosesNothingThatWasAcknowledged() throws Exception {
         losslessGroup(3);
         Seat<S> old = seats.get(0);
@@ -467,6 +482,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aFenceUnderLoadEndsTheAcknowledging() throws Exception {
         losslessGroup(2);
         Seat<S> primary = seats.get(0);
@@ -485,6 +501,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aFenceEndsTheClientsThatWaitForAcknowledgementsThatNeverCome() throws Exception {
         losslessGroup(2);
         Seat<S> primary = seats.get(0);
@@ -543,6 +560,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aPrimaryThatWasFencedWhileCommitsWaitedOpensAgain() throws Exception {
         losslessGroup(2);
         Seat<S> primary = seats.get(0);
@@ -566,6 +584,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void sealingAgainstAFrozenSourceIsQuickAndFinal() throws Exception {
         losslessGroup(2);
         Seat<S> primary = seats.get(0);
@@ -592,6 +611,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aServerWithoutASourceFollowsIsRepointedAndHeard() throws Exception {
         seats(3);
         Seat<S> first = seats.get(0);
@@ -679,6 +699,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     abstract void duringSurplus(S server) throws Exception;
 
     @Test
+    @Tag("gate")
     void theSurplusOfAFormerPrimaryIsSaved() throws Exception {
         partedGroup();
         Seat<S> old = seats.get(0);
@@ -936,6 +957,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     @Test
+    @Tag("gate")
     void aDrainThatMeetsAFenceFindsItsWorkDone() throws Exception {
         seats(1);
         Seat<S> seat = seats.get(0);

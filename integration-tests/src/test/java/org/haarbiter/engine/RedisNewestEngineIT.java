@@ -9,9 +9,10 @@ import org.haarbiter.lab.Servers;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The same on the newest Redis there is. */
+/** The Redis contract on the newest Redis there is. */
 @Tag("servers")
-class RedisNewestEngineIT extends RedisEngineIT {
+@Tag("full-only")
+class RedisNewestEngineIT extends RedisContract {
     @Override
     Servers.Program program() {
         return Servers.newestRedis();

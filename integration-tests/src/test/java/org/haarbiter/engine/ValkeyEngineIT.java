@@ -3,9 +3,10 @@ package org.haarbiter.engine;
 import org.haarbiter.lab.Servers;
 import org.junit.jupiter.api.Tag;
 
-/** The same on Valkey. */
+/** The Redis contract on Valkey. */
 @Tag("servers")
-class ValkeyEngineIT extends RedisEngineIT {
+@Tag("full-only")
+class ValkeyEngineIT extends RedisContract {
     @Override
     Servers.Program program() {
         return Servers.valkey();

@@ -18,7 +18,6 @@ import java.util.Random;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.haarbiter.words.Endpoint;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,8 +31,7 @@ class NetworkLabIT {
 
     @BeforeEach
     void namespacesCanBeMade() {
-        Assumptions.assumeTrue(
-                NetworkLab.missing().isEmpty(), () -> NetworkLab.missing().orElse(""));
+        Privileges.assumeNetworkNamespaces();
     }
 
     @Test

@@ -21,6 +21,7 @@ import org.haarbiter.lab.ElasticsearchNode;
 import org.haarbiter.lab.HistoryCheck;
 import org.haarbiter.lab.Host;
 import org.haarbiter.lab.NetworkLab;
+import org.haarbiter.lab.Privileges;
 import org.haarbiter.lab.WriteHistory;
 import org.haarbiter.lab.WriteLoad;
 import org.junit.jupiter.api.Tag;
@@ -65,9 +66,7 @@ class ElasticsearchFaultsIT {
 
     @Test
     void oneClusterOrTheOtherTakesWritesAndNothingIsLost() throws IOException, SQLException {
-        assertThat(NetworkLab.missing())
-                .as("why there can be no separate hosts here")
-                .isEmpty();
+        Privileges.assumeNetworkNamespaces();
         Path work = Arena.newWorkDirectory("ha-arbiter-es-faults-");
         System.out.println("ELASTICSEARCH: evidence is kept in " + work + " if this fails");
         ArenaPlan plan = new ArenaPlan(

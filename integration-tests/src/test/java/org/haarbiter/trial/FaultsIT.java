@@ -7,14 +7,14 @@ import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Random;
-import org.haarbiter.lab.NetworkLab;
+import org.haarbiter.lab.Privileges;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Some of the stories that {@code scripts/bench.sh faults} plays: with clients on both sides of a cut, cuts of one direction,
- * and a frozen agent. Needs root for its hosts.
+ * and a frozen agent. Needs root for its hosts. The full partition of a MariaDB primary is in {@link FailoverIT}.
  */
 @Tag("servers")
 class FaultsIT {
@@ -23,14 +23,12 @@ class FaultsIT {
     @ParameterizedTest
     @CsvSource({
         "MYSQL, cut-site stop-agent",
-        "MARIADB, cut-primary primary-mute primary-deaf",
+        "MARIADB, primary-mute primary-deaf",
         "REDIS, stop-primary cut-primary kill-primary-while-copying restart-primary-empty kill-primary-and-replica kill-leader-and-primary"
     })
     void theGroupIsWholeAfterwardsAndNoClientSawWhatMustNotBe(ArenaPlan.Engine engine, String stories)
             throws IOException, SQLException {
-        assertThat(NetworkLab.missing())
-                .as("why there can be no separate hosts here")
-                .isEmpty();
+        Privileges.assumeNetworkNamespaces();
         Path work = Arena.newWorkDirectory("ha-arbiter-faults-");
         System.out.println("evidence is kept in " + work + " if this fails");
         try (Arena arena = Arena.open(FaultsBench.plan(engine, work, "fast"))) {

@@ -19,12 +19,11 @@ import org.haarbiter.admin.GroupView;
 import org.haarbiter.admin.MasterView;
 import org.haarbiter.admin.StatusView;
 import org.haarbiter.admin.SwitchView;
+import org.haarbiter.lab.Privileges;
 import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.lab.WriteHistory;
 import org.haarbiter.lab.WriteLoad;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
@@ -33,10 +32,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Masters are killed, frozen, robbed of their disk, added and removed beside a real group that takes writes: the group never
- * switches on their account, and switches when it must. One arena for all; needs root, to mount a small tmpfs.
+ * switches on their account, and switches when it must. One arena for all; the last two tests need root, to mount a small tmpfs.
  */
 @Tag("servers")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -47,13 +47,13 @@ class MastersIT {
     private static final int MASTERS = 5;
     private static final int SNAPSHOT_ENTRIES = 10;
 
+    @RegisterExtension
+    static final SharedResources RESOURCES = new SharedResources("masters");
+
     private static Arena arena;
     private static Path work;
     private static Path smallDisk;
-    private static boolean failed;
     private static long firstId = 1;
-
-    private boolean done;
 
     /** The group as the test found it, and its switches on record by then. */
     private GroupView before;
@@ -62,64 +62,36 @@ class MastersIT {
 
     @BeforeAll
     static void openTheArena() throws IOException, SQLException, InterruptedException {
-        work = Arena.newWorkDirectory("ha-arbiter-masters-");
-        System.out.println("evidence is kept in " + work + " if this fails");
+        work = RESOURCES.work();
         // m2's log lies on a disk of its own from the start; it is filled, and made read-only, in the last tests.
         smallDisk = Files.createDirectories(work.resolve("m2").resolve("raft"));
-        run("mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", smallDisk.toString());
-        try {
-            arena = Arena.open(new ArenaPlan(
-                    ArenaPlan.Engine.MARIADB,
-                    MEMBERS,
-                    work,
-                    false,
-                    MASTERS,
-                    ArenaPlan.PATIENT,
-                    "lossless",
-                    "snapshot-every-entries: " + SNAPSHOT_ENTRIES + "\n"));
-        } catch (IOException | SQLException | RuntimeException e) {
-            run("umount", smallDisk.toString());
-            throw e;
+        if (Privileges.isRoot()) {
+            run("mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", smallDisk.toString());
+            RESOURCES.add(() -> run("umount", "-l", smallDisk.toString()));
         }
-    }
-
-    @AfterAll
-    static void closeTheArena() throws IOException, InterruptedException {
-        try {
-            if (arena != null) {
-                arena.close();
-                if (!failed) {
-                    run("umount", smallDisk.toString());
-                    Arena.deleteWorkDirectory(work);
-                    return;
-                }
-            }
-        } finally {
-            if (failed) {
-                run("umount", "-l", smallDisk.toString());
-            }
-        }
+        arena = RESOURCES.add(Arena.open(new ArenaPlan(
+                ArenaPlan.Engine.MARIADB,
+                MEMBERS,
+                work,
+                false,
+                MASTERS,
+                ArenaPlan.PATIENT,
+                "lossless",
+                "snapshot-every-entries: " + SNAPSHOT_ENTRIES + "\n")));
     }
 
     @BeforeEach
     void everythingIsWell(TestInfo test) throws IOException {
-        done = false;
         System.out.println(test.getDisplayName());
         arena.makeWhole(LIMIT);
         before = group();
         switches = switches().size();
     }
 
-    @AfterEach
-    void remember() {
-        failed |= !done;
-    }
-
     @Test
     @Order(1)
     void aKilledLeaderIsReplacedWithoutASwitchAndCatchesUp() throws IOException, SQLException {
         kill(List.of(arena.awaitLeader(LIMIT)));
-        done = true;
     }
 
     @Test
@@ -127,7 +99,6 @@ class MastersIT {
     void aMinorityWithTheLeaderInItIsKilledAndComesBack() throws IOException, SQLException {
         String leader = arena.awaitLeader(LIMIT);
         kill(List.of(leader, follower(leader)));
-        done = true;
     }
 
     /** At once; under writes, which mustn't notice. */
@@ -184,11 +155,11 @@ class MastersIT {
         arena.master(follower).thaw();
         awaitCaughtUp(follower);
         assertNoSwitch();
-        done = true;
     }
 
     @Test
     @Order(4)
+    @Tag("gate")
     void theLeaderAndThePrimaryDieTogether() throws IOException, SQLException {
         SqlServer old = arena.awaitSteady(LIMIT);
         String leader = arena.awaitLeader(LIMIT);
@@ -215,7 +186,6 @@ class MastersIT {
         awaitCaughtUp(leader);
         old.restart();
         old.awaitReady(LIMIT);
-        done = true;
     }
 
     @Test
@@ -257,7 +227,6 @@ class MastersIT {
         }
         assertThat(load.verify(primary)).as("acknowledged writes lost").isEmpty();
         assertNoSwitch();
-        done = true;
     }
 
     private static boolean readOnlyIs(String wanted, SqlServer server) {
@@ -312,12 +281,12 @@ class MastersIT {
             arena.awaitAudited(master, LIMIT, "\"master-added\"", "m1's host is old", "\"master-removed\"");
         }
         assertNoSwitch();
-        done = true;
     }
 
     @Test
     @Order(7)
     void aMasterWhoseDiskIsFullStopsAndTheOthersGoOn() throws IOException, InterruptedException {
+        Privileges.assumeRoot("mount a small tmpfs");
         Path filler = smallDisk.resolve("filler");
         fill(filler);
         ServerProcess full = arena.master("m2");
@@ -328,12 +297,12 @@ class MastersIT {
         Files.delete(filler);
         full.start();
         awaitCaughtUp("m2");
-        done = true;
     }
 
     @Test
     @Order(8)
     void aMasterWhoseDiskHasBecomeReadOnlyDoesNotStartAndTheOthersGoOn() throws IOException, InterruptedException {
+        Privileges.assumeRoot("mount a small tmpfs");
         int said = Files.readString(work.resolve("m2").resolve("log")).length();
         ServerProcess robbed = arena.master("m2");
         // A disk with files that are open for writing can't be remounted.
@@ -348,7 +317,6 @@ class MastersIT {
         run("mount", "-o", "remount,rw", smallDisk.toString());
         robbed.start();
         awaitCaughtUp("m2");
-        done = true;
     }
 
     private static void assertThatItSaysWhy(int from) throws IOException {

@@ -57,6 +57,7 @@ import picocli.CommandLine;
 
 /** What the transactions of the member service do on a real server: {@code BindingsTest} takes that for granted. */
 @Tag("servers")
+@Tag("gate")
 class MemberShardsIT {
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final int PATIENCE_MILLIS = 10_000;

@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /** A first set-up with scripts/make-certs.sh: real masters, agents and hactl, all of whose connections are proved and encrypted. */
 @Tag("servers")
+@Tag("gate")
 class SecurityIT {
     private static final Duration LIMIT = Duration.ofSeconds(60);
     private static final int MASTERS = 3;

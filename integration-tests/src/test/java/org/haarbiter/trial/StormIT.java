@@ -2,6 +2,7 @@ package org.haarbiter.trial;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -16,5 +17,19 @@ class StormIT {
         bench.storms = List.of(StormBench.Storm.UPGRADE, StormBench.Storm.KILLS, StormBench.Storm.SITE);
 
         assertThat(bench.call()).isZero();
+    }
+
+    /** The site has the leader and the primaries of several groups. */
+    @Test
+    void everyGroupTakesWritesAgainAfterTheLossOfASite() throws Exception {
+        int groups = 6;
+        Path work = Arena.newWorkDirectory("ha-arbiter-site-");
+        System.out.println("evidence is kept in " + work + " if this fails");
+        // Two at once. That the others wait for their turn can be over before anybody looks: MassFailureTest shows it.
+        SiteLoss.Outcome outcome =
+                SiteLoss.play(groups, work, "normal", "mass-failure: {switches-at-once-per-site: 2}\n");
+        assertThat(outcome.written()).hasSize(groups);
+        assertThat(outcome.namesServed()).isPositive();
+        Arena.deleteWorkDirectory(work);
     }
 }

@@ -17,9 +17,11 @@ import org.haarbiter.dns.lab.DnsServers;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("gate")
 class Rfc2136BindIT extends Rfc2136ServersContract {
 
     @TempDir

@@ -19,6 +19,7 @@ import org.xbill.DNS.Type;
 
 /** A real BIND and a real Knot as secondaries of the embedded server. */
 @Tag("servers")
+@Tag("gate")
 class AuthoritativeServerIT {
 
     @TempDir

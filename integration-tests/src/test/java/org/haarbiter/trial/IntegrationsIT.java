@@ -8,73 +8,153 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.lab.DnsQuestion;
 import org.haarbiter.lab.ServerProcess;
+import org.haarbiter.lab.SqlServer;
+import org.haarbiter.lab.WriteLoad;
 import org.haarbiter.net.FreeEndpoint;
 import org.haarbiter.words.Endpoint;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * The masters answer for the zone themselves, and a real BIND copies it from them: clients that ask BIND follow a failover and lose
- * nothing; every server says the same; readers are sent to the nearest site; endpoints are named while they are healthy; what is set
- * by hand is served, too; without a quorum a master goes on to answer, and one that
- * is started answers nothing until it knows what the others know.
+ * The embedded DNS server with a BIND secondary, HAProxy, and Prometheus with its Alertmanager observe one MariaDB group through one
+ * failover and one loss of the quorum. The tests share the cluster and run in order.
  */
 @Tag("servers")
-class OwnDnsIT {
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class IntegrationsIT {
     private static final Duration LIMIT = Duration.ofSeconds(60);
     private static final int MEMBERS = 3;
     private static final Pattern LEADER_SILENCE = Pattern.compile("leader-silence-millis=(\\d+)");
 
-    @Test
-    void clientsFollowASwitchByTheMastersOwnServers() throws Exception {
-        Path work = Arena.newWorkDirectory("ha-arbiter-own-dns-");
-        System.out.println("evidence is kept in " + work + " if this fails");
-        ArenaPlan plan = ArenaPlan.of(ArenaPlan.Engine.MARIADB, work, false)
+    @RegisterExtension
+    static final SharedResources RESOURCES = new SharedResources("integrations");
+
+    private static Arena arena;
+    private static HaproxyFixture haproxy;
+    private static PrometheusFixture prometheus;
+
+    @BeforeAll
+    static void startCluster() throws Exception {
+        arena = RESOURCES.add(Arena.open(ArenaPlan.of(ArenaPlan.Engine.MARIADB, RESOURCES.work(), false)
                 .withMembers(MEMBERS)
                 .withProfile(ArenaPlan.PATIENT)
-                .withOwnDns();
-        try (Arena arena = Arena.open(plan)) {
-            arena.makeWhole(LIMIT);
-            readersAreSentToTheNearestSite(arena);
-            FailoverTrial.Result result = FailoverTrial.run(arena, Fault.KILL, FailoverTrial.Client.DNS, 200, 1);
-            System.out.println(result);
-            assertThat(result.lost()).as("acknowledged writes lost").isZero();
-            assertThat(result.twoWritersMillis()).as("time with two writers").isZero();
-            String primary = arena.database(result.to()).address().host();
-            awaitEverywhere(arena, arena.writeName(), "A", primary);
+                .withOwnDns()));
+        arena.makeWhole(LIMIT);
+        haproxy = RESOURCES.add(new HaproxyFixture(arena));
+        prometheus = RESOURCES.add(new PrometheusFixture(arena));
+        prometheus.start();
+    }
 
-            Ended set =
-                    Hactl.ended(arena, "dns", "set", "mail", "A", "10.0.0.9", "--reason", "the relay", "--ttl", "30");
-            assertThat(set.code()).as(set.said()).isZero();
-            awaitEverywhere(arena, "mail." + Arena.ZONE, "A", "10.0.0.9");
-            assertThat(Hactl.ended(arena, "dns", "set", "orders-rw", "MX", "10 x", "--reason", "no")
-                            .said())
-                    .contains("type: 'MX' (must be one of");
-            awaitNoDifference(arena);
-            assertThat(Hactl.ended(arena, "dns").out())
-                    .contains("kept by embedded ")
-                    .contains("mail")
-                    .contains("by hand");
+    @Test
+    @Order(2)
+    void haproxySendsReadsToReplicasThatDoNotLag() throws Exception {
+        SqlServer primary = arena.awaitSteady(LIMIT);
+        List<String> replicas = arena.group().servers().stream()
+                .<String>map(SqlServer::name)
+                .filter(name -> !name.equals(primary.name()))
+                .toList();
+        haproxy.awaitUp(HaproxyFixture.WRITE, List.of(primary.name()));
+        haproxy.awaitUp(HaproxyFixture.READ, replicas);
+        assertThat(HaproxyFixture.serverId(haproxy.read))
+                .isNotEqualTo(HaproxyFixture.serverId(haproxy.write))
+                .isPositive();
 
-            endpointsAreNamedWhileTheyAreHealthy(arena);
-            withoutAQuorumTheLastOneAnswers(arena);
+        try (Connection root = arena.server(replicas.get(0)).root();
+                Statement statement = root.createStatement();
+                WriteLoad load = WriteLoad.start(
+                        new WriteLoad.AnyMember(List.of(primary.address())), WriteLoad.Behaviour.of(1, 50))) {
+            // The lock blocks the replica's applier thread.
+            statement.execute("LOCK TABLES app.writes READ");
+            load.awaitAcknowledged(1, LIMIT);
+            haproxy.awaitUp(HaproxyFixture.READ, replicas.subList(1, replicas.size()));
+            statement.execute("UNLOCK TABLES");
+            haproxy.awaitUp(HaproxyFixture.READ, replicas);
         }
-        Arena.deleteWorkDirectory(work);
+    }
+
+    @Test
+    @Order(3)
+    void prometheusScrapesEveryProcessAndEvaluatesEveryRule() {
+        int processes = arena.masterNames().size() + MEMBERS;
+        prometheus.awaitValue("sum(up)", up -> up == processes);
+        prometheus.awaitValue("max(ha_group_writable)", writable -> writable == 1);
+        prometheus.awaitValue("max(ha_group_candidates)", candidates -> candidates == MEMBERS - 1);
+        prometheus.awaitValue(
+                "max(ha_permission_seconds)",
+                seconds -> seconds > 0 && seconds * 1_000 <= ArenaPlan.PATIENT_LEASE_MILLIS);
+        prometheus.awaitHealthyRules();
+    }
+
+    @Test
+    @Order(4)
+    void dnsHaproxyAndAlertsFollowOneFailover() throws Exception {
+        AtomicBoolean stop = new AtomicBoolean();
+        FutureTask<Long> polls = new FutureTask<>(() -> haproxy.pollWriteBackend(stop));
+        WriteLoad proxied = WriteLoad.start(
+                new WriteLoad.AnyMember(List.of(haproxy.write)),
+                WriteLoad.Behaviour.of(2, 100).startingAt(FailoverTrial.NUMBERS));
+        FailoverTrial.Result result;
+        try (proxied) {
+            proxied.awaitAcknowledged(1, LIMIT);
+            new Thread(polls, "poll-haproxy").start();
+            result = FailoverTrial.run(arena, Fault.KILL, FailoverTrial.Client.DNS, 200, 2 * FailoverTrial.NUMBERS);
+            System.out.println(result);
+            haproxy.awaitUp(HaproxyFixture.WRITE, List.of(result.to()));
+            proxied.awaitAcknowledged(proxied.history().ids().size() + 10, LIMIT);
+        } finally {
+            stop.set(true);
+        }
+        SqlServer primary = arena.server(result.to());
+        assertThat(result.lost()).as("acknowledged writes lost").isZero();
+        assertThat(result.twoWritersMillis()).as("time with two writers").isZero();
+        assertThat(proxied.verify(primary))
+                .as("writes through HAProxy that were lost")
+                .isEmpty();
+        assertThat(polls.get()).as("polls of HAProxy's write backend").isGreaterThan(20);
+        awaitEverywhere(arena, arena.writeName(), "A", primary.address().host());
+        prometheus.awaitAlert("/chat", "ArbiterGroupSwitched");
+    }
+
+    @Test
+    @Order(5)
+    void everyDnsServerServesAManualRecord() throws Exception {
+        Ended set = Hactl.ended(arena, "dns", "set", "mail", "A", "10.0.0.9", "--reason", "the relay", "--ttl", "30");
+        assertThat(set.code()).as(set.said()).isZero();
+        awaitEverywhere(arena, "mail." + Arena.ZONE, "A", "10.0.0.9");
+        assertThat(Hactl.ended(arena, "dns", "set", "orders-rw", "MX", "10 x", "--reason", "no")
+                        .said())
+                .contains("type: 'MX' (must be one of");
+        awaitNoDifference(arena);
+        assertThat(Hactl.ended(arena, "dns").out())
+                .contains("kept by embedded ")
+                .contains("mail")
+                .contains("by hand");
     }
 
     /** Who asks a master from this machine is near to the south; BIND's copy says the usual, and so do masters to each other. */
-    private static void readersAreSentToTheNearestSite(Arena arena) {
+    @Test
+    @Order(1)
+    void readersAreSentToTheNearestSite() {
         await("readers of the south's replica, or all where there is none there", () -> {
             List<String> usual = sorted(DnsQuestion.ask(arena.dns().address(), arena.readName(), "A"));
             List<String> south = arena.databases().servers().stream()
@@ -104,7 +184,9 @@ class OwnDnsIT {
         }
     }
 
-    private static void endpointsAreNamedWhileTheyAreHealthy(Arena arena) throws Exception {
+    @Test
+    @Order(6)
+    void endpointsAreNamedWhileTheyAreHealthy() throws Exception {
         int port = FreeEndpoint.at(shop(1)).port();
         TreeMap<String, HttpServer> servers = new TreeMap<>();
         try {
@@ -182,7 +264,9 @@ class OwnDnsIT {
         return values.stream().sorted().toList();
     }
 
-    private static void withoutAQuorumTheLastOneAnswers(Arena arena) throws Exception {
+    @Test
+    @Order(7)
+    void withoutAQuorumTheLastMasterAnswersAndAnAlertIsSent() throws Exception {
         String primary = arena.awaitPrimary(LIMIT).address().host();
         String leader = arena.awaitLeader(LIMIT);
         List<String> names = List.copyOf(arena.masterNames());
@@ -200,6 +284,7 @@ class OwnDnsIT {
         Endpoint own = arena.mastersDns().get(names.indexOf(left));
         awaitAge(own);
         assertThat(DnsQuestion.ask(own, arena.writeName(), "A")).containsExactly(primary);
+        prometheus.awaitAlert("/sms", "ArbiterWithoutLeader");
 
         // It comes back alone: what it has on its disk may be old, and nobody can tell it.
         ServerProcess back = arena.master(left);
