@@ -7,7 +7,7 @@ usage() {
   cat <<'EOF'
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|switchover] [--client dns|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
-                                 [--nodes N] [--own-dns] [--peer sentinel|script] [--watchers N] [--json]
+                                 [--profile fast|normal|wide] [--warm] [--nodes N] [--own-dns] [--peer sentinel|script] [--watchers N] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wide] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wide] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
        scripts/bench.sh faults [--rounds N] [--seed S] [--story NAME]... [--engine mysql|mariadb|redis]
@@ -26,12 +26,16 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
-  failover   strikes the primary of a real group N times (default 10) under load, and prints min, median, p99 and max of
+  Every benchmark uses the default timing profile, normal, unless --profile names another.
+
+  failover   injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
+             and servers, and measures their first failover with a client that uses the DNS name. --warm reuses the processes
+             and discards three warm-up failovers, which gives better results than production sees. Prints min, median, p99 and max of
              the outage that a client saw and of each phase, with acknowledged writes lost and moments with two writers; ends
              with 1 when there were any. Redis acknowledges what no replica has yet: lost writes are only counted there, unless
-             clients wait for replicas (--wait 1). With --peer sentinel Redis Sentinel keeps the same servers afterwards, at
+             clients wait for replicas (--wait 1). With --peer sentinel Redis Sentinel gets the same runs (the client is then "any"), at
              down-after-milliseconds 5000, 1000 and 500; then each fault lasts for 10 s and the client sees its end, too. With
-             --peer script a program without quorum and log switches the same SQL servers by hand afterwards: what the machine takes for that
+             --peer script a program without quorum and log switches SQL servers by hand afterwards: what the machine takes for that
              With --watchers N the same is measured again while so many people look at the group
   masters    times N elections (default 10) after the start of the second master and after the death of the leader, and
              counts changes of the leader while all processors are kept busy for 180 s (--load-seconds)
@@ -60,7 +64,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              ends with 1 on any FAIL; --server tries the same packets on another server
   names      commits N changes (default 200) to a zone that three masters answer for themselves, and prints how long after the first of the DNS
              servers each of the others says the same: the masters', and a BIND that copies the zone
-  member     kills the primary N times (default 5) below the member service (docs/member.md), and prints the outage that its clients saw
+  member     kills the primary N times (default 1; further runs are warm) below the member service (docs/member.md), and prints the outage that its clients saw
              beside that of bare ones; what a binding and a read cost beside a bare insert and select; and the
              latency with few shards and with many at the same time
   simulate   runs the arbiter's cores through N simulated histories full of faults, and checks the invariants in each. With

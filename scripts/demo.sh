@@ -16,7 +16,7 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
                               switchover (none: hactl moves the primary)
   --wait REPLICAS             redis: the client waits after each write until so many replicas have it (WAIT). Without, Redis
                               acknowledges what no replica has yet, and that can be lost
-  --json                      the last line is one JSON object: outage_ms, phases_ms, acked, lost, two_writers_ms
+  --json                      the last line is one JSON object: the conditions, outage_ms, phases_ms, acked, lost, two_writers_ms
   --workload member           in place of a bare client the service that binds accounts to members, with a cache in each of two centres, two
                               search clusters and RocketMQ between them (docs/member.md); its clients' ledger is compared with all servers
                               at the end. Three more faults: redis, broker and elasticsearch kill the server of that kind which is in use;

@@ -36,6 +36,9 @@ public final class Demo implements Callable<Integer> {
     /** How often a demo that is kept looks for the file that asks for repairs. */
     private static final int MEND_MILLIS = 500;
 
+    /** The product's default timing profile: the demo shows what a user gets. */
+    private static final String PROFILE = "normal";
+
     private static final Duration START_LIMIT = Duration.ofSeconds(90);
 
     @Option(
@@ -138,8 +141,7 @@ public final class Demo implements Callable<Integer> {
 
     private int play(Path work, boolean separateHosts, boolean clusters, int rate)
             throws IOException, SQLException, InterruptedException {
-        // It runs on whatever machine there is, beside whatever else that does.
-        try (Arena arena = Arena.open(ArenaPlan.of(engine, work, separateHosts).withProfile("normal"))) {
+        try (Arena arena = Arena.open(ArenaPlan.of(engine, work, separateHosts).withProfile(PROFILE))) {
             DatabaseServer primary = arena.awaitPrimary(START_LIMIT);
             say("the group was adopted: " + primary.name() + " (" + primary.address() + ") is primary, and "
                     + arena.writeName() + " points to it");
@@ -203,6 +205,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     private static void report(FailoverTrial.Result result) {
+        say("conditions: profile " + PROFILE + ", client " + result.client() + ", first failover of new processes");
         say("phases (ms): ");
         result.phases()
                 .forEach((phase, millis) -> System.out.printf(Locale.ROOT, "      %-28s %8.1f%n", phase, millis));
@@ -222,6 +225,8 @@ public final class Demo implements Callable<Integer> {
         Map<String, Object> values = new LinkedHashMap<>();
         values.put("engine", result.engine());
         values.put("fault", result.fault());
+        values.put("profile", PROFILE);
+        values.put("warm_ups", 0);
         values.put("client", result.client());
         values.put("outage_ms", result.outageMillis());
         values.put("first_write_ms", result.firstWriteMillis());

@@ -16,14 +16,16 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToDoubleFunction;
 import org.haarbiter.lab.DatabaseServer;
+import org.haarbiter.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Repeats {@link FailoverTrial}. Servers, masters and agents go on from run to run, as they do in production. An SQL server that
- * can't rejoin by itself, since its history has a tail that nobody acknowledged, is replaced by an empty one.
+ * Repeats {@link FailoverTrial}. By default each run starts new masters, agents and servers with the default timing profile, because
+ * production sees the first failover of its processes. With {@code --warm} they serve all runs, and an SQL server with errant
+ * transactions is rebuilt between runs.
  */
 @Command(name = "failover", mixinStandardHelpOptions = true, description = "Strikes a primary again and again.")
 public final class FailoverBench implements Callable<Integer> {
@@ -41,8 +43,8 @@ public final class FailoverBench implements Callable<Integer> {
 
     private long played;
 
-    @Option(names = "--runs", description = "how often (default: ${DEFAULT-VALUE})", defaultValue = "10")
-    private int runs = 10;
+    @Option(names = "--runs", description = "how often (default: ${DEFAULT-VALUE})", defaultValue = "5")
+    private int runs = 5;
 
     @Option(names = "--engine", defaultValue = "mysql", converter = Demo.EngineWord.class)
     private ArenaPlan.Engine engine = ArenaPlan.Engine.MYSQL;
@@ -88,20 +90,25 @@ public final class FailoverBench implements Callable<Integer> {
     private int waitFor;
 
     @Option(
-            names = "--cold",
-            description = "count the first runs as well; else they only warm up masters and agents, which in production"
-                    + " have run for longer than a few seconds")
-    private boolean cold;
+            names = "--warm",
+            description = "reuse masters, agents and servers, and do not count their first failovers (default: each run"
+                    + " measures the first failover of new processes)")
+    private boolean warm;
+
+    @Option(
+            names = "--profile",
+            converter = LoadBench.ProfileWord.class,
+            description = "timing profile: fast, normal or wide (default: normal)")
+    private Timing.Profile profile = Timing.Profile.NORMAL;
 
     @Option(
             names = "--peer",
             paramLabel = "NAME",
             converter = PeerWord.class,
-            description =
-                    "sentinel: afterwards Redis Sentinel keeps the same servers, with down-after-milliseconds 5000, 1000"
-                            + " and 500. Faults last 10 s then, with the client at work until the server has been back for 20 s; in a"
-                            + " partition a second client is beside the primary. script: afterwards a program without quorum, leases and"
-                            + " log switches the same servers of mysql or mariadb by hand: what this machine takes for that alone")
+            description = "sentinel: Redis Sentinel then gets the same runs, with down-after-milliseconds 5000, 1000"
+                    + " and 500. Faults last 10 s then, with the client at work until the server has been back for 20 s; in a"
+                    + " partition a second client is beside the primary. script: a program without quorum, leases and"
+                    + " log switches servers of mysql or mariadb by hand: what this machine takes for that alone")
     private @Nullable Peer peer;
 
     private enum Peer {
@@ -150,42 +157,82 @@ public final class FailoverBench implements Callable<Integer> {
             System.err.println(mistake.get());
             return CommandLine.ExitCode.USAGE;
         }
+        System.out.println(conditions());
         List<Series> all = new ArrayList<>();
-        Path work = Arena.passingWorkDirectory("ha-arbiter-bench-");
-        ArenaPlan plan = ArenaPlan.of(engine, work, fault == Fault.PARTITION)
-                .withMembers(members())
-                .withNodes(nodes);
-        try (Arena arena = Arena.open(ownDns ? plan.withOwnDns() : plan)) {
-            arena.awaitPrimary(START_LIMIT);
-            Keeper arbiter = new ArbiterKeeper(arena);
-            all.add(strike(arena, arbiter, arbiter.word(), struck -> makeWhole(arena, struck)));
-            if (watchers > 0) {
-                makeWhole(arena, all.get(0).last());
+        all.add(measure((arena, series) -> strikeArbiter(arena, series, "")));
+        if (watchers > 0) {
+            all.add(measure((arena, series) -> {
                 try (Watchers looking = new Watchers(
                         arena.masterNames().stream().map(arena::admin).toList(), Arena.GROUP, watchers)) {
-                    String name = arbiter.word() + " and " + watchers + " watchers";
-                    all.add(strike(arena, arbiter, name, struck -> makeWhole(arena, struck)));
+                    strikeArbiter(arena, series, " and " + watchers + " watchers");
                     System.out.println("the watchers got " + looking.answers() + " answers");
                 }
-            }
-            if (peer == Peer.SCRIPT) {
-                makeWhole(arena, all.get(all.size() - 1).last());
+            }));
+        }
+        if (peer == Peer.SCRIPT) {
+            all.add(measure((arena, series) -> {
                 try (ScriptKeeper keeper = ScriptKeeper.start(arena, arena.awaitPrimary(START_LIMIT))) {
-                    all.add(strike(arena, keeper, keeper.word(), keeper::heal));
+                    strike(arena, keeper, keeper.word(), keeper::heal, series);
                 }
-            }
-            if (peer == Peer.SENTINEL) {
-                DatabaseServer primary = arena.awaitPrimary(START_LIMIT);
-                SentinelKeeper.relieveArbiter(arena);
-                for (int downAfter : DOWN_AFTER_MILLIS) {
+            }));
+        }
+        if (peer == Peer.SENTINEL) {
+            for (int downAfter : DOWN_AFTER_MILLIS) {
+                all.add(measure((arena, series) -> {
+                    DatabaseServer primary = arena.awaitPrimary(START_LIMIT);
+                    SentinelKeeper.relieveArbiter(arena);
                     try (SentinelKeeper keeper = SentinelKeeper.start(arena, primary, downAfter)) {
-                        all.add(strike(arena, keeper, keeper.word(), struck -> {}));
-                        primary = keeper.awaitWhole(START_LIMIT);
+                        strike(arena, keeper, keeper.word(), struck -> {}, series);
                     }
-                }
+                }));
             }
         }
         return report(all);
+    }
+
+    /** Runs failovers in a test cluster that has just started, and adds their results to the series. */
+    private interface Workload {
+        void run(Arena arena, Series series) throws IOException, InterruptedException;
+    }
+
+    /** Starts test clusters until the workload has produced all runs: one cluster per run, or one in all with {@code --warm}. */
+    private Series measure(Workload workload) throws IOException, SQLException, InterruptedException {
+        Series series = new Series();
+        while (series.results.size() < runs) {
+            Path work = Arena.passingWorkDirectory("ha-arbiter-bench-");
+            ArenaPlan plan = ArenaPlan.of(engine, work, fault == Fault.PARTITION)
+                    .withProfile(profileName())
+                    .withMembers(members())
+                    .withNodes(nodes);
+            try (Arena arena = Arena.open(ownDns ? plan.withOwnDns() : plan)) {
+                arena.awaitPrimary(START_LIMIT);
+                arena.api().awaitWhole(Arena.GROUP, members(), START_LIMIT);
+                arena.api().awaitCalm();
+                workload.run(arena, series);
+            }
+            // The servers' files of many runs would fill a directory that is in memory.
+            Arena.deleteWorkDirectory(work);
+        }
+        return series;
+    }
+
+    private void strikeArbiter(Arena arena, Series series, String suffix) throws IOException, InterruptedException {
+        Keeper arbiter = new ArbiterKeeper(arena);
+        strike(arena, arbiter, arbiter.word() + suffix, struck -> makeWhole(arena, struck), series);
+    }
+
+    private String profileName() {
+        return profile.name().toLowerCase(Locale.ROOT);
+    }
+
+    private int warmUps() {
+        return !warm ? 0 : peer == Peer.SENTINEL ? 1 : WARM_UPS;
+    }
+
+    private String conditions() {
+        return "conditions: " + members() + " " + engine.word() + " members, fault " + fault.word() + ", profile "
+                + profileName() + ", client " + client().word() + ", "
+                + (warm ? "warm processes (warm-up failovers: " + warmUps() + ")" : "first failover of new processes");
     }
 
     private Optional<String> mistake() {
@@ -230,18 +277,12 @@ public final class FailoverBench implements Callable<Integer> {
         return given != null ? given : peer == null ? FailoverTrial.Client.DNS : FailoverTrial.Client.ANY;
     }
 
-    /**
-     * All runs under one keeper.
-     *
-     * @param results the results of the runs that count for the figures
-     * @param lost the lost writes of all runs, the warm-ups too: a violation counts in any run
-     * @param twoWritersMillis the time with two writers, also including the warm-ups
-     */
-    private record Series(String keeper, List<FailoverTrial.Result> results, long lost, double twoWritersMillis) {
-        /** The member that was struck last. */
-        String last() {
-            return results.get(results.size() - 1).from();
-        }
+    /** All runs under one keeper. Lost writes and time with two writers include the warm-ups: a violation counts in any run. */
+    private static final class Series {
+        private final List<FailoverTrial.Result> results = new ArrayList<>();
+        private String keeper = "";
+        private long lost;
+        private double twoWritersMillis;
     }
 
     /** Makes a group whole after its primary was struck. */
@@ -249,16 +290,15 @@ public final class FailoverBench implements Callable<Integer> {
         void heal(String struck) throws IOException, InterruptedException;
     }
 
-    private Series strike(Arena arena, Keeper keeper, String name, Healing healing)
+    private void strike(Arena arena, Keeper keeper, String name, Healing healing, Series series)
             throws IOException, InterruptedException {
-        if (peer != null || watchers > 0) {
+        if ((peer != null || watchers > 0) && series.results.isEmpty()) {
             System.out.println(name + ":");
         }
-        int warmUps = cold ? 0 : peer == Peer.SENTINEL ? 1 : WARM_UPS;
-        List<FailoverTrial.Result> results = new ArrayList<>();
-        long lost = 0;
-        double twoWritersMillis = 0;
-        for (int strike = 1; strike <= warmUps + runs; strike++) {
+        series.keeper = name;
+        int warmUps = warmUps();
+        int strikes = warm ? warmUps + runs : 1;
+        for (int strike = 1; strike <= strikes; strike++) {
             FailoverTrial.Result result = FailoverTrial.run(
                     arena,
                     keeper,
@@ -269,19 +309,18 @@ public final class FailoverBench implements Callable<Integer> {
                             rate,
                             ++played * FailoverTrial.NUMBERS,
                             peer != Peer.SENTINEL || fault == Fault.SWITCHOVER ? Duration.ZERO : LASTING));
-            lost += result.lost();
-            twoWritersMillis += result.twoWritersMillis();
+            series.lost += result.lost();
+            series.twoWritersMillis += result.twoWritersMillis();
             if (strike <= warmUps) {
                 print("warm-up", result);
             } else {
-                print(String.format(Locale.ROOT, "run %3d", strike - warmUps), result);
-                results.add(result);
+                series.results.add(result);
+                print(String.format(Locale.ROOT, "run %3d", series.results.size()), result);
             }
-            if (strike < warmUps + runs) {
+            if (strike < strikes) {
                 healing.heal(result.from());
             }
         }
-        return new Series(name, results, lost, twoWritersMillis);
     }
 
     private static void print(String what, FailoverTrial.Result result) {
@@ -336,33 +375,36 @@ public final class FailoverBench implements Callable<Integer> {
 
     private int report(List<Series> all) throws IOException {
         Map<String, Object> values = new LinkedHashMap<>();
+        System.out.println(conditions());
         for (Series series : all) {
             if (all.size() > 1) {
-                System.out.println(series.keeper() + ":");
+                System.out.println(series.keeper + ":");
             }
             Map<String, Object> figures = figures(series);
             if (values.isEmpty()) {
                 values.putAll(figures);
             } else {
-                values.put(series.keeper(), figures);
+                values.put(series.keeper, figures);
             }
-        }
-        if (json) {
-            System.out.println(new ObjectMapper().writeValueAsString(values));
         }
         if (runs < 100) {
             System.out.println("of " + runs + " runs p99 is the worst one; it takes 100 to be another");
         }
+        if (json) {
+            System.out.println(new ObjectMapper().writeValueAsString(values));
+        }
         Series own = all.get(0);
-        return (own.lost() == 0 || Demo.mayLose(engine, waitFor)) && own.twoWritersMillis() == 0 ? 0 : 1;
+        return (own.lost == 0 || Demo.mayLose(engine, waitFor)) && own.twoWritersMillis == 0 ? 0 : 1;
     }
 
     private Map<String, Object> figures(Series series) {
-        List<FailoverTrial.Result> results = series.results();
+        List<FailoverTrial.Result> results = series.results;
         Map<String, Object> values = new LinkedHashMap<>();
         values.put("engine", engine.word());
-        values.put("keeper", series.keeper());
+        values.put("keeper", series.keeper);
         values.put("fault", fault.word());
+        values.put("profile", profileName());
+        values.put("warm_ups", warmUps());
         values.put("client", client().word());
         if (engine == ArenaPlan.Engine.REDIS) {
             values.put("wait", waitFor);
@@ -384,14 +426,14 @@ public final class FailoverBench implements Callable<Integer> {
         values.put(
                 "acked",
                 results.stream().mapToLong(FailoverTrial.Result::acknowledged).sum());
-        values.put("lost", series.lost());
-        values.put("two_writers_ms", series.twoWritersMillis());
+        values.put("lost", series.lost);
+        values.put("two_writers_ms", series.twoWritersMillis);
         System.out.printf(
                 Locale.ROOT,
                 "acknowledged %s, lost %d, two writers %.1f ms%n",
                 values.get("acked"),
-                series.lost(),
-                series.twoWritersMillis());
+                series.lost,
+                series.twoWritersMillis);
         return values;
     }
 

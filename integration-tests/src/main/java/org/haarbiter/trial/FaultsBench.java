@@ -42,8 +42,8 @@ public final class FaultsBench implements Callable<Integer> {
             converter = Demo.EngineWord.class)
     private ArenaPlan.@Nullable Engine engine;
 
-    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "fast")
-    private String profile = "fast";
+    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
+    private String profile = "normal";
 
     @Option(names = "--list", description = "lists the stories and ends")
     private boolean list;
@@ -103,7 +103,7 @@ public final class FaultsBench implements Callable<Integer> {
         long drawn = seed == null ? System.nanoTime() & 0xffffff : seed;
         Random random = new Random(drawn);
         Collections.shuffle(engines, random);
-        System.out.println("seed " + drawn);
+        System.out.println("seed " + drawn + ", profile " + profile);
         for (int i = 0; i < engines.size(); i++) {
             ArenaPlan.Engine on = engines.get(i);
             List<Story> possible =
@@ -111,7 +111,8 @@ public final class FaultsBench implements Callable<Integer> {
             int share = rounds == 0 ? possible.size() : (rounds + engines.size() - 1 - i) / engines.size();
             playOn(on, drawn(possible, share, random), random, drawn);
         }
-        System.out.println(played + " rounds, " + broken + " broken; repeat them with --seed " + drawn);
+        System.out.println(
+                played + " rounds, " + broken + " broken; repeat them with --seed " + drawn + " --profile " + profile);
         return broken == 0 ? 0 : 1;
     }
 

@@ -43,7 +43,7 @@ public final class IdleBench implements Callable<Integer> {
             names = "--profile",
             paramLabel = "fast|normal|wide",
             description = "timing profile (default: ${DEFAULT-VALUE})")
-    private String profile = "fast";
+    private String profile = "normal";
 
     @Option(names = "--json", description = "the last line is one JSON object")
     private boolean json;
@@ -62,6 +62,7 @@ public final class IdleBench implements Callable<Integer> {
         if (shared < 0 || shared > 20) {
             throw new IllegalArgumentException("--shared " + shared + " (must be 0 to 20)");
         }
+        System.out.println("conditions: profile " + profile);
         Path work = Arena.passingWorkDirectory("ha-arbiter-idle-");
         Map<String, Object> values = new LinkedHashMap<>();
         try (Arena arena = Arena.open(ArenaPlan.of(engine, work, false).withProfile(profile))) {
@@ -89,6 +90,7 @@ public final class IdleBench implements Callable<Integer> {
             }
         }
         if (json) {
+            values.put("profile", profile);
             System.out.println(new ObjectMapper().writeValueAsString(values));
         }
         return 0;

@@ -39,8 +39,8 @@ public final class LoadBench implements Callable<Integer> {
             names = "--profile",
             split = ",",
             converter = ProfileWord.class,
-            description = "fast, normal, wide (default: all)")
-    private List<Timing.Profile> profiles = List.of(Timing.Profile.values());
+            description = "fast, normal, wide (default: normal)")
+    private List<Timing.Profile> profiles = List.of(Timing.Profile.NORMAL);
 
     @Option(names = "--groups", split = ",", description = "how many groups share the machine (default: 1,4,12)")
     private List<Integer> groups = List.of(1, 4, 12);

@@ -40,8 +40,8 @@ public final class MastersBench implements Callable<Integer> {
             defaultValue = "180")
     private int loadSeconds = 180;
 
-    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "fast")
-    private String profile = "fast";
+    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
+    private String profile = "normal";
 
     @Option(names = "--json", description = "the last line is one JSON object")
     private boolean json;
@@ -58,6 +58,7 @@ public final class MastersBench implements Callable<Integer> {
                     + " (must be 0 or more)");
             return CommandLine.ExitCode.USAGE;
         }
+        System.out.println("conditions: profile " + profile);
         Path work = Arena.passingWorkDirectory("ha-arbiter-bench-");
         double[] first = new double[runs];
         double[] next = new double[runs];

@@ -57,8 +57,11 @@ public final class MemberBench implements Callable<Integer> {
     private static final int FIRST_PORT = 18_081;
     private static final String[] TABLES = {"member", "binding", "attempt", "given_up", "former", "owner", "outbox"};
 
-    @Option(names = "--runs", description = "killed primaries (default: ${DEFAULT-VALUE})", defaultValue = "5")
-    private int runs = 5;
+    @Option(
+            names = "--runs",
+            description = "killed primaries; all but the first find warm processes (default: ${DEFAULT-VALUE})",
+            defaultValue = "1")
+    private int runs = 1;
 
     @Option(
             names = "--shards",
@@ -110,6 +113,10 @@ public final class MemberBench implements Callable<Integer> {
     }
 
     private void outages(MemberFleet fleet, Path work) throws IOException, InterruptedException {
+        System.out.println("conditions: profile normal, client dns, "
+                + (runs == 1 ? "first failover of new processes" : "warm processes after the first run"));
+        figures.put("profile", "normal");
+        figures.put("warm_runs", runs - 1);
         double[] service = new double[runs];
         double[] bare = new double[runs];
         for (int run = 0; run < runs; run++) {

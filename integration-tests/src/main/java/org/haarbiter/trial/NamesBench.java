@@ -45,8 +45,8 @@ public final class NamesBench implements Callable<Integer> {
     @Option(names = "--runs", description = "changes (default: ${DEFAULT-VALUE})", defaultValue = "200")
     private int runs = 200;
 
-    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "fast")
-    private String profile = "fast";
+    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
+    private String profile = "normal";
 
     @Option(names = "--json", description = "the last line is one JSON object")
     private boolean json;
@@ -62,6 +62,7 @@ public final class NamesBench implements Callable<Integer> {
             System.err.println("--runs: " + runs + " (must be 1 or more)");
             return CommandLine.ExitCode.USAGE;
         }
+        System.out.println("conditions: profile " + profile);
         Path work = Arena.passingWorkDirectory("ha-arbiter-names-");
         ArenaPlan plan =
                 new ArenaPlan(ArenaPlan.Engine.MARIADB, MEMBERS, work, false, 3, profile, "lossless", "").withOwnDns();

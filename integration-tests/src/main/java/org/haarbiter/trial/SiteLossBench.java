@@ -25,8 +25,8 @@ public final class SiteLossBench implements Callable<Integer> {
             defaultValue = "50")
     private int groups = 50;
 
-    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "fast")
-    private String profile = "fast";
+    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
+    private String profile = "normal";
 
     @Option(names = "--json", description = "the last line is one JSON object")
     private boolean json;
@@ -43,6 +43,7 @@ public final class SiteLossBench implements Callable<Integer> {
             return CommandLine.ExitCode.USAGE;
         }
         SiteLoss.Outcome outcome = SiteLoss.play(groups, Arena.passingWorkDirectory("ha-arbiter-bench-"), profile, "");
+        System.out.println("conditions: profile " + profile + ", first failover of new processes, servers in memory");
         outcome.said().forEach(sentence -> System.out.println("the leader said: " + sentence));
         Spread written = Spread.of(
                 outcome.written().stream().mapToDouble(Double::doubleValue).toArray());
