@@ -37,6 +37,5 @@ server:
 #   certificate: /etc/ha-arbiter/shard-0001-a.crt   # must name ha-arbiter://members-eu/agent/shard-0001/shard-0001-a
 #   key: /etc/ha-arbiter/shard-0001-a.key           # renewed files are taken without a restart
 #   ca: /etc/ha-arbiter/ca.crt
-#   old-names: false
 #   refused: /etc/ha-arbiter/refused
 #   # agent-name, master-name, verify-host: as in ha-master.yaml

@@ -95,16 +95,14 @@ dns:                                # leave the section out where the arbiter ke
 #     # regions: [north, south]
 #     # regions-file: /etc/ha-arbiter/regions   # lines of NETWORK REGION, such as 10.1.0.0/16 north
 
-# tls:                              # mutual TLS with agents and between masters; without it use loopback or a network of your own
+# tls:                              # mutual TLS with agents and between masters, and HTTPS; without it use loopback or a network of your own
 #   certificate: /etc/ha-arbiter/m1.crt   # renewed files are taken without a restart
 #   key: /etc/ha-arbiter/m1.key
 #   ca: /etc/ha-arbiter/ca.crt
-#   old-names: false                # certificates must name the cluster
 #   refused: /etc/ha-arbiter/refused   # serial numbers of certificates that count no more, one a line; may be empty
 #   # master-name: "ha-arbiter://{cluster}/master/{name}"          # which name in a certificate makes a master,
 #   # agent-name: "ha-arbiter://{cluster}/agent/{group}/{member}"  # and which the agent of a member; the same on masters and agents
 #   verify-host: true
-#   admin: true                     # the admin port speaks HTTPS, too
 
 # access:                           # who may do what at the admin port (docs/security.md); must be there with tls. Without tls whoever
 #                                   # reaches the port may do all

@@ -74,7 +74,7 @@ masters:
   m3: {raft: "127.0.0.1:$((port + 6))", agents: "127.0.0.1:$((port + 7))", admin: "127.0.0.1:$((port + 8))"}
 data-directory: $work/m$i/raft
 audit-file: $work/m$i/switches.jsonl
-tls: {certificate: $certs/master-m$i.crt, key: $certs/master-m$i.key, ca: $certs/ca.crt, refused: $certs/refused, old-names: false}
+tls: {certificate: $certs/master-m$i.crt, key: $certs/master-m$i.key, ca: $certs/ca.crt, refused: $certs/refused}
 access: {certificates: {viewer: viewer}}
 YAML
   done

@@ -148,7 +148,7 @@ NEXT
         issue "master-$2" "/CN=$2" "URI:ha-arbiter://$cluster/master/$2$names" serverAuth,clientAuth
         cat <<NEXT
 Next: on that master's host, readable by the user ha-master runs as (the key by nobody else):
-  tls: {certificate: .../master-$2.crt, key: .../master-$2.key, ca: .../ca.crt, old-names: false, refused: .../refused}
+  tls: {certificate: .../master-$2.crt, key: .../master-$2.key, ca: .../ca.crt, refused: .../refused}
 NEXT
         ;;
     agent)
@@ -160,7 +160,7 @@ NEXT
         issue "agent-$2-$3" "/CN=$3" "URI:ha-arbiter://$cluster/agent/$2/$3$names" serverAuth,clientAuth
         cat <<NEXT
 Next: on that agent's host, readable by the user ha-agent runs as (the key by nobody else):
-  tls: {certificate: .../agent-$2-$3.crt, key: .../agent-$2-$3.key, ca: .../ca.crt, old-names: false, refused: .../refused}
+  tls: {certificate: .../agent-$2-$3.crt, key: .../agent-$2-$3.key, ca: .../ca.crt, refused: .../refused}
 NEXT
         ;;
     server)

@@ -13,38 +13,34 @@ import org.jspecify.annotations.Nullable;
  * The rules for which names in a certificate make its owner a master, or the agent of a member. One authority issues all
  * certificates. Without such names an agent's stolen key would pass for a master's, and a test master for a production master.
  *
- * @param agent the name that the certificate of a member's agent must have. The template has {@code {group}} and {@code {member}},
- *     and may have {@code {cluster}}
- * @param master the name that a master's certificate must have, with {@code {name}} for any name
- * @param cluster the cluster whose names count; null while it isn't known, and then any cluster's names count
- * @param oldNames true if names in the old form, without the cluster, count as well
+ * @param agent the name that the certificate of a member's agent must have, with {@code {cluster}}, {@code {group}} and {@code {member}}
+ * @param master the name that a master's certificate must have, with {@code {cluster}}, and {@code {name}} for any name
+ * @param cluster the cluster whose masters and agents are trusted; null if it is unknown, and then no peer is trusted
  */
 public record PeerRules(
-        String agent, String master, @Nullable String cluster, boolean oldNames) {
+        String agent, String master, @Nullable String cluster) {
     /** The default rules, with the names that {@code scripts/make-certs.sh} writes. */
     public static final PeerRules USUAL = new PeerRules(
-            "ha-arbiter://{cluster}/agent/{group}/{member}", "ha-arbiter://{cluster}/master/{name}", null, true);
+            "ha-arbiter://{cluster}/agent/{group}/{member}", "ha-arbiter://{cluster}/master/{name}", null);
 
-    private static final String OLD_AGENT = "ha-arbiter://agent/{group}/{member}";
-    private static final String OLD_MASTER = "ha-arbiter://master/{name}";
-
-    private static final Pattern AGENT = Pattern.compile("(?=.*\\{group})(?=.*\\{member})\\S{1,200}");
-    private static final Pattern MASTER = Pattern.compile("\\S{1,200}");
+    private static final Pattern AGENT = Pattern.compile("(?=.*\\{cluster})(?=.*\\{group})(?=.*\\{member})\\S{1,200}");
+    private static final Pattern MASTER = Pattern.compile("(?=.*\\{cluster})\\S{1,200}");
     private static final Pattern HOLE = Pattern.compile("\\{(cluster|group|member|name)}");
     private static final String ANY_NAME = "[A-Za-z0-9][A-Za-z0-9._-]{0,62}";
 
-    /** Creates rules with custom names. */
-    public PeerRules(String agent, String master) {
-        this(agent, master, null, true);
-    }
+    /** A regular expression that matches nothing. */
+    private static final String NO_NAME = "(?!)";
 
     /** Reads the rules from the section {@code tls}. */
     static PeerRules read(Section section) {
         PeerRules rules = new PeerRules(
-                section.string("agent-name", USUAL.agent(), AGENT, "a name with {group} and {member} in it"),
-                section.string("master-name", USUAL.master(), MASTER, "a name, with {name} for what differs"),
-                null,
-                section.flag("old-names", true));
+                section.string("agent-name", USUAL.agent(), AGENT, "a name with {cluster}, {group} and {member} in it"),
+                section.string(
+                        "master-name",
+                        USUAL.master(),
+                        MASTER,
+                        "a name with {cluster} in it, and {name} for what differs"),
+                null);
         String master = filled(rules.master, Map.of("cluster", "c1", "name", "m1"));
         section.check(
                 !rules.anyAgent(new CertificateNames(List.of(master), List.of(), List.of())),
@@ -54,27 +50,20 @@ public record PeerRules(
         return rules;
     }
 
-    /** A copy of these rules for this cluster; null stands for any cluster. */
+    /** A copy of these rules for this cluster; null if the cluster is unknown. */
     public PeerRules in(@Nullable String itsCluster) {
-        return new PeerRules(agent, master, itsCluster, oldNames);
+        return new PeerRules(agent, master, itsCluster);
     }
 
     /** The cluster that a certificate names; null if it names none. */
     public @Nullable String clusterOf(CertificateNames names) {
         return Stream.of(agent, master)
-                .filter(template -> template.contains("{cluster}"))
                 .map(template -> pattern(template, Map.of("cluster", "(?<cluster>" + ANY_NAME + ")")))
                 .flatMap(pattern -> names.names().stream().map(pattern::matcher))
                 .filter(Matcher::matches)
                 .map(matcher -> matcher.group("cluster"))
                 .findFirst()
                 .orElse(null);
-    }
-
-    /** True if a certificate has the old form: it should name its cluster, and doesn't. */
-    public boolean old(CertificateNames names) {
-        return Stream.of(agent, master).anyMatch(template -> template.contains("{cluster}"))
-                && clusterOf(names) == null;
     }
 
     /** The name that the certificate of this member's agent must have. */
@@ -85,7 +74,7 @@ public record PeerRules(
 
     /** True if one of these names is that of some member's agent, in any cluster. */
     public boolean anyAgent(CertificateNames names) {
-        return matches(names, agent, Map.of()) || matches(names, OLD_AGENT, Map.of());
+        return matches(names, agent, Map.of());
     }
 
     /**
@@ -94,17 +83,14 @@ public record PeerRules(
      * @param own the certificate of an agent
      */
     public PeerCheck siblingOf(CertificateNames own) {
-        for (String template : agents()) {
-            Pattern pattern = pattern(template, known(Map.of("group", "(?<group>" + ANY_NAME + ")")));
-            for (String name : own.names()) {
-                Matcher matcher = pattern.matcher(name);
-                if (matcher.matches()) {
-                    String group = matcher.group("group");
-                    return names -> isAgent(names, Map.of("group", Pattern.quote(group)))
-                            ? null
-                            : "its certificate is that of " + names + " (must be that of an agent of group " + group
-                                    + ")";
-                }
+        Pattern pattern = pattern(agent, known(Map.of("group", "(?<group>" + ANY_NAME + ")")));
+        for (String name : own.names()) {
+            Matcher matcher = pattern.matcher(name);
+            if (matcher.matches()) {
+                String group = matcher.group("group");
+                return names -> isAgent(names, Map.of("group", Pattern.quote(group)))
+                        ? null
+                        : "its certificate is that of " + names + " (must be that of an agent of group " + group + ")";
             }
         }
         return names ->
@@ -128,40 +114,24 @@ public record PeerRules(
 
     /** Says whether the certificate's owner is an agent or a master, of any cluster; null if the owner is a person or another program. */
     public @Nullable String machine(CertificateNames names) {
-        return anyAgent(names)
-                ? "an agent"
-                : matches(names, master, Map.of()) || matches(names, OLD_MASTER, Map.of()) ? "a master" : null;
+        return anyAgent(names) ? "an agent" : matches(names, master, Map.of()) ? "a master" : null;
     }
 
     /** A check that accepts any master of the cluster. An agent never passes as a master, whatever other names it has. */
     public PeerCheck anyMaster() {
-        return names -> !anyAgent(names)
-                        && (matches(names, master, known(Map.of()))
-                                || (acceptsOld() && matches(names, OLD_MASTER, Map.of())))
+        return names -> !anyAgent(names) && matches(names, master, known(Map.of()))
                 ? null
                 : "its certificate is that of " + names + " (must name a master: "
                         + filled(master, cluster == null ? Map.of() : Map.of("cluster", cluster)) + ")";
     }
 
     private boolean isAgent(CertificateNames names, Map<String, String> known) {
-        return agents().stream().anyMatch(template -> matches(names, template, known(known)));
-    }
-
-    private List<String> agents() {
-        return acceptsOld() ? List.of(agent, OLD_AGENT) : List.of(agent);
-    }
-
-    /** True if names in the old form are accepted. Custom names never had an old form. */
-    boolean acceptsOld() {
-        return oldNames && agent.equals(USUAL.agent) && master.equals(USUAL.master);
+        return matches(names, agent, known(known));
     }
 
     private Map<String, String> known(Map<String, String> more) {
-        if (cluster == null) {
-            return more;
-        }
         Map<String, String> all = new HashMap<>(more);
-        all.put("cluster", Pattern.quote(cluster));
+        all.put("cluster", cluster == null ? NO_NAME : Pattern.quote(cluster));
         return all;
     }
 

@@ -262,17 +262,12 @@ public final class Tls {
         if (nobody != null) {
             return List.of("agents and the other masters don't believe this one: " + nobody);
         }
-        PeerRules rules = rules();
-        if (rules.old(own())) {
+        if (rules().cluster() == null) {
             return List.of(
                     settings.certificate()
-                            + " names no cluster, so that one of another cluster would do as well (make a new one: make-certs.sh --cluster ID)");
+                            + " names no cluster, so this agent and the masters reject each other (issue a new one: make-certs.sh --cluster ID)");
         }
         return Stream.of(
-                        rules.acceptsOld()
-                                ? "certificates that name no cluster are believed, too (old-names: false, once no master or agent"
-                                        + " has one)"
-                                : "",
                         settings.verifyHost()
                                 ? ""
                                 : "whoever has a certificate may answer in the place of another host (verify-host: true, once all"

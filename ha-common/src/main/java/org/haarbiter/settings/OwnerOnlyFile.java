@@ -22,7 +22,7 @@ public final class OwnerOnlyFile {
 
     private OwnerOnlyFile() {}
 
-    /** Restricts a file or directory to its owner and group. This is for paths made by an earlier version, or by hand. */
+    /** Restricts a file or directory to its owner and group. This is for paths that an operator created. */
     public static void closeToOthers(Path path) {
         try {
             Set<PosixFilePermission> now = EnumSet.copyOf(Files.getPosixFilePermissions(path));

@@ -45,8 +45,8 @@ class EntranceTest {
     @BeforeEach
     void issueCertificates() throws Exception {
         TestAuthority ours = new TestAuthority(directory, "ours");
-        masterTls = Tls.load(ours.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://master/m1"));
-        agentTls = Tls.load(ours.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://agent/g/m"));
+        masterTls = Tls.load(ours.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1"));
+        agentTls = Tls.load(ours.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
         endpoint = FreeEndpoint.at(HOST);
     }
 

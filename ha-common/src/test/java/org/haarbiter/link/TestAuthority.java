@@ -52,7 +52,7 @@ public final class TestAuthority {
      * Issues a certificate for two days.
      *
      * @param algorithm {@code EC}, {@code RSA} or {@code Ed25519}
-     * @param names with their kinds, such as {@code ip:127.0.0.1,uri:ha-arbiter://master/m1}
+     * @param names with their kinds, such as {@code ip:127.0.0.1,uri:ha-arbiter://eu/master/m1}
      */
     public TlsSettings issue(String alias, String algorithm, String names) throws Exception {
         return issue(alias, algorithm, names, VALID);

@@ -51,9 +51,9 @@ class TlsTest {
     @BeforeAll
     static void issueCertificates() throws Exception {
         TestAuthority ours = new TestAuthority(directory, "ours");
-        masterFiles = ours.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://master/m1");
-        agentFiles = ours.issue("agent", "RSA", "dns:agent-1.example.org,uri:ha-arbiter://agent/g/m");
-        elsewhereFiles = ours.issue("elsewhere", "Ed25519", "dns:elsewhere.example.org");
+        masterFiles = ours.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
+        agentFiles = ours.issue("agent", "RSA", "dns:agent-1.example.org,uri:ha-arbiter://eu/agent/g/m");
+        elsewhereFiles = ours.issue("elsewhere", "Ed25519", "dns:elsewhere.example.org,uri:ha-arbiter://eu/master/m2");
         strangerFiles = new TestAuthority(directory, "theirs").issue("stranger", "EC", "ip:" + HOST);
     }
 
@@ -108,8 +108,8 @@ class TlsTest {
     @Test
     void anAgentIsHeardForItsOwnMemberOnly() throws Exception {
         TestAuthority ours = new TestAuthority(directory, "members");
-        Tls masters = Tls.load(ours.issue("m1", "EC", "ip:" + HOST + ",uri:ha-arbiter://master/m1"));
-        Tls other = Tls.load(ours.issue("other", "EC", "ip:" + HOST + ",uri:ha-arbiter://agent/g/other"));
+        Tls masters = Tls.load(ours.issue("m1", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1"));
+        Tls other = Tls.load(ours.issue("other", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/other"));
         try (LinkServer server = server(masters);
                 LinkClient client = client(server, other)) {
             // This heartbeat says that it is of member m of group g.
@@ -122,11 +122,11 @@ class TlsTest {
     @Test
     void anAgentDoesNotTakeOrdersOfWhoIsNoMaster() throws Exception {
         TestAuthority ours = new TestAuthority(directory, "impostors");
-        Tls agents = Tls.load(ours.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://agent/g/m"));
+        Tls agents = Tls.load(ours.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
         check = agents.rules().anyMaster();
-        refuses(agents, agents, "must name a master: ha-arbiter://{cluster}/master/{name}");
+        refuses(agents, agents, "must name a master: ha-arbiter://eu/master/{name}");
         check = agents.rules().agentOf("g", "m2");
-        refuses(agents, agents, "must name ha-arbiter://CLUSTER/agent/g/m2");
+        refuses(agents, agents, "must name ha-arbiter://eu/agent/g/m2");
         check = agents.rules().agentOf("g", "m");
         try (LinkServer server = server(agents);
                 LinkClient client = client(server, agents)) {
@@ -138,14 +138,14 @@ class TlsTest {
     void renewedFilesCountForNewConnectionsAndBrokenOnesDoNot() throws Exception {
         TestAuthority first = new TestAuthority(directory, "first");
         TestAuthority second = new TestAuthority(directory, "second");
-        TlsSettings before = first.issue("renewed", "EC", "ip:" + HOST);
-        TlsSettings after = second.issue("renewed", "EC", "ip:" + HOST);
+        TlsSettings before = first.issue("renewed", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
+        TlsSettings after = second.issue("renewed", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
         Path here = Files.createDirectory(directory.resolve("in-use"));
         TlsSettings files = new TlsSettings(here.resolve("crt"), here.resolve("key"), here.resolve("ca"), true);
         copy(before, files);
         Tls renewed = Tls.load(files);
-        Tls old = Tls.load(first.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://agent/g/m"));
-        Tls young = Tls.load(second.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://agent/g/m"));
+        Tls old = Tls.load(first.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
+        Tls young = Tls.load(second.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
         try (LinkServer server = server(renewed);
                 TlsRenewal renewal = new TlsRenewal(renewed, 20, Clock.systemUTC());
                 LinkClient stays = client(server, old)) {
@@ -179,7 +179,7 @@ class TlsTest {
 
     @Test
     void anAgentIsNoMasterHoweverTheNamesLook() {
-        PeerRules rules = new PeerRules("{member}.{group}.db.example", "{name}.db.example");
+        PeerRules rules = new PeerRules("{member}.{group}.{cluster}.example", "{name}.{cluster}.example", "db");
         CertificateNames agent =
                 new CertificateNames(List.of("orders-a.orders.db.example"), List.of(), List.of("10.0.0.3"));
         assertThat(rules.anyMaster().problem(agent)).contains("must name a master");
@@ -201,7 +201,6 @@ class TlsTest {
         CertificateNames agent = named("ha-arbiter://eu/agent/orders/a");
         assertThat(PeerRules.USUAL.clusterOf(agent)).isEqualTo("eu");
         PeerRules rules = PeerRules.USUAL.in("eu");
-        CertificateNames old = named("ha-arbiter://master/m1");
         assertThat(rules.anyMaster().problem(named("ha-arbiter://eu/master/m1")))
                 .isNull();
         assertThat(rules.anyMaster().problem(named("ha-arbiter://staging/master/m1")))
@@ -214,38 +213,50 @@ class TlsTest {
         assertThat(rules.siblingOf(agent).problem(named("ha-arbiter://eu/agent/orders/b")))
                 .isNull();
         assertThat(rules.machine(named("ha-arbiter://staging/agent/orders/a"))).isEqualTo("an agent");
-        assertThat(rules.anyMaster().problem(old)).as("for one version").isNull();
-        assertThat(new PeerRules(rules.agent(), rules.master(), "eu", false)
-                        .anyMaster()
-                        .problem(old))
+    }
+
+    @Test
+    void aPeerWhoseCertificateNamesNoClusterIsRejected() throws Exception {
+        TestAuthority authority = new TestAuthority(directory, "clusterless-peer");
+        Tls masters = Tls.load(authority.issue("m1", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1"));
+        Tls agents = Tls.load(authority.issue("agent", "EC", "uri:ha-arbiter://eu/agent/g/m"));
+        assertThat(agents.anyMaster().problem(masters.own())).isNull();
+        assertThat(agents.anyMaster().problem(named("ha-arbiter://master/m1"))).contains("must name a master");
+        assertThat(agents.rules().siblingOf(agents.own()).problem(named("ha-arbiter://agent/g/other")))
+                .contains("must be that of an agent of group g");
+        refuses(masters, Tls.load(authority.issue("bare", "EC", "uri:ha-arbiter://agent/g/m")), "");
+    }
+
+    @Test
+    void anAgentWhoseOwnCertificateNamesNoClusterTrustsNoPeer() throws Exception {
+        Tls bare = Tls.load(
+                new TestAuthority(directory, "clusterless-agent").issue("agent", "EC", "uri:ha-arbiter://agent/g/m"));
+        assertThat(bare.anyMaster().problem(named("ha-arbiter://eu/master/m1"))).isNotNull();
+        assertThat(bare.anyMaster().problem(named("ha-arbiter://master/m1"))).isNotNull();
+        assertThat(bare.rules().siblingOf(bare.own()).problem(named("ha-arbiter://eu/agent/g/other")))
                 .isNotNull();
-        assertThat(rules.old(old)).isTrue();
-        assertThat(rules.old(agent)).isFalse();
+        assertThat(bare.weaknesses()).singleElement(STRING).contains("names no cluster", "make-certs.sh --cluster");
     }
 
     @Test
     void whatIsLessCarefulThanItCouldBeIsTold() throws Exception {
         TestAuthority authority = new TestAuthority(directory, "weak");
         TlsSettings files = authority.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m");
-        PeerRules strict = new PeerRules(PeerRules.USUAL.agent(), PeerRules.USUAL.master(), null, false);
         Path refused = Files.createFile(directory.resolve("nobody"));
         assertThat(Tls.load(files).weaknesses())
                 .as("an agent")
-                .satisfiesExactly(
-                        names -> assertThat(names).contains("old-names: false"),
-                        thief -> assertThat(thief).contains("refused: FILE"));
-        assertThat(weaknesses(files, true, strict, refused)).isEmpty();
-        assertThat(weaknesses(files, false, strict, refused))
                 .singleElement(STRING)
-                .contains("verify-host: true");
-        assertThat(weaknesses(files, false, PeerRules.USUAL, null))
-                .hasSize(3)
+                .contains("refused: FILE");
+        assertThat(weaknesses(files, true, refused)).isEmpty();
+        assertThat(weaknesses(files, false, refused)).singleElement(STRING).contains("verify-host: true");
+        assertThat(weaknesses(files, false, null))
+                .hasSize(2)
                 .allSatisfy(line -> assertThat(line).hasSizeLessThan(160));
     }
 
-    private static List<String> weaknesses(
-            TlsSettings files, boolean verifyHost, PeerRules rules, @Nullable Path refused) {
-        return Tls.load(new TlsSettings(files.certificate(), files.key(), files.ca(), verifyHost, rules, refused))
+    private static List<String> weaknesses(TlsSettings files, boolean verifyHost, @Nullable Path refused) {
+        return Tls.load(new TlsSettings(
+                        files.certificate(), files.key(), files.ca(), verifyHost, PeerRules.USUAL, refused))
                 .weaknesses();
     }
 
@@ -256,8 +267,8 @@ class TlsTest {
     @Test
     void aRefusedSerialNumberEndsOpenConnectionsAndNewOnes() throws Exception {
         TestAuthority authority = new TestAuthority(directory, "refusing");
-        TlsSettings own = authority.issue("master", "EC", "ip:" + HOST);
-        TlsSettings stolen = authority.issue("stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://agent/g/m");
+        TlsSettings own = authority.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
+        TlsSettings stolen = authority.issue("stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m");
         Path refused = Files.writeString(directory.resolve("refused"), "# nobody yet\n");
         Tls master = Tls.load(new TlsSettings(own.certificate(), own.key(), own.ca(), true, PeerRules.USUAL, refused));
         try (LinkServer server = server(master);
@@ -280,12 +291,12 @@ class TlsTest {
     @Test
     void aThiefIsOutWhenHisCertificateEnds() throws Exception {
         TestAuthority authority = new TestAuthority(directory, "ending");
-        Tls master = Tls.load(authority.issue("master", "EC", "ip:" + HOST));
+        Tls master = Tls.load(authority.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1"));
         try (LinkServer server = server(master);
                 TlsRenewal renewal = new TlsRenewal(master)) {
             Instant ends = Instant.now().plusSeconds(5);
             Tls stolen = Tls.load(authority.issue(
-                    "stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://agent/g/m", Duration.ofSeconds(5)));
+                    "stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m", Duration.ofSeconds(5)));
             try (LinkClient thief = client(server, stolen)) {
                 await("it connects", thief::connected);
                 await("it is out", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
@@ -355,7 +366,7 @@ class TlsTest {
 
     @Test
     void namesOfAgentsAreFilledInOnceAndWholly() {
-        PeerRules rules = new PeerRules("{member}.{group}.agents.example", "{name}.masters.example");
+        PeerRules rules = new PeerRules("{member}.{group}.agents.{cluster}", "{name}.masters.{cluster}", "example");
         assertThat(rules.agentName("{member}", "a")).isEqualTo("a.{member}.agents.example");
         assertThat(rules.agentOf("g", "a")
                         .problem(new CertificateNames(List.of("a.g.agents.example"), List.of(), List.of())))

@@ -117,10 +117,7 @@ final class MemoryArbiter implements AutoCloseable {
                         1_000,
                         new Rfc2136Settings("test.", zone, List.of(zone), "key", "hmac-sha256", "c2VjcmV0", 1)),
                 new MasterSettings.Security(
-                        null,
-                        tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
-                        authority != null,
-                        null),
+                        null, tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name), null),
                 hooks,
                 ConsoleSettings.USUAL);
         CollectorRegistry registry = new CollectorRegistry();

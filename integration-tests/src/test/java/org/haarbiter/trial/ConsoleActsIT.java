@@ -117,7 +117,7 @@ class ConsoleActsIT {
     }
 
     private static String yaml(TlsSettings tls) throws IOException {
-        return "tls: {certificate: %s, key: %s, ca: %s, refused: %s, old-names: false}"
+        return "tls: {certificate: %s, key: %s, ca: %s, refused: %s}"
                 .formatted(
                         tls.certificate(),
                         tls.key(),

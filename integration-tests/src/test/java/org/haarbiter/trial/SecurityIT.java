@@ -260,7 +260,7 @@ class SecurityIT {
                 audit-file: switches.jsonl
                 timing: {profile: %s}
                 redis: {durability: available}
-                tls: {certificate: %s, key: %s, ca: %s, old-names: false, refused: %s}
+                tls: {certificate: %s, key: %s, ca: %s, refused: %s}
                 access:
                   certificates: {alice: admin, wendy: viewer}
                   tokens-file: %s
@@ -304,7 +304,7 @@ class SecurityIT {
                   data-directory: %s
                   credentials-file: credentials.yaml
                   replication-credentials-file: replication.yaml
-                tls: {certificate: %s, key: %s, ca: %s, old-names: false, refused: %s}
+                tls: {certificate: %s, key: %s, ca: %s, refused: %s}
                 """.formatted(
                         server.name(),
                         server.address(),

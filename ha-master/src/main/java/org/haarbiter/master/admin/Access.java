@@ -30,9 +30,6 @@ public final class Access {
 
     private final boolean everybody;
 
-    /** True if there are no roles, so that every holder of a certificate may do everything. */
-    private final boolean anyCertificate;
-
     /** The rules that recognize agents and masters, which may not use this port; null without TLS. */
     private final @Nullable PeerRules rules;
 
@@ -43,14 +40,12 @@ public final class Access {
 
     private Access(
             boolean everybody,
-            boolean anyCertificate,
             @Nullable PeerRules rules,
             SortedMap<String, Role> certificates,
             @Nullable TokenFile tokens,
             boolean openMetrics,
             Set<String> hosts) {
         this.everybody = everybody;
-        this.anyCertificate = anyCertificate;
         this.rules = rules;
         this.certificates = certificates;
         this.tokens = tokens;
@@ -81,12 +76,7 @@ public final class Access {
      * @param hosts the host names by which the port is reached, besides addresses
      */
     public static Access everybody(Set<String> hosts) {
-        return new Access(true, false, null, new TreeMap<>(), null, true, hosts);
-    }
-
-    /** Lets every holder of a certificate of the authority do everything, except agents and masters. */
-    public static Access anyCertificate(PeerRules rules) {
-        return new Access(false, true, rules, new TreeMap<>(), null, false, Set.of());
+        return new Access(true, null, new TreeMap<>(), null, true, hosts);
     }
 
     /**
@@ -105,7 +95,7 @@ public final class Access {
             @Nullable TokenFile tokens,
             boolean openMetrics,
             Set<String> hosts) {
-        return new Access(false, false, rules, new TreeMap<>(certificates), tokens, openMetrics, hosts);
+        return new Access(false, rules, new TreeMap<>(certificates), tokens, openMetrics, hosts);
     }
 
     /** The role of this word; null where there is none. */
@@ -168,9 +158,6 @@ public final class Access {
             throw new AdminException(
                     Kind.FORBIDDEN,
                     "the certificate is that of " + machine + ", " + names + " (must be a person's or a program's)");
-        }
-        if (anyCertificate) {
-            return new Caller(firstName(names), Role.ADMIN);
         }
         for (String name : names.names()) {
             Role role = certificates.get(name);

@@ -10,7 +10,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -37,6 +36,7 @@ import org.haarbiter.link.RefusalsCollector;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsCollector;
 import org.haarbiter.link.TlsRenewal;
+import org.haarbiter.link.TlsSettings;
 import org.haarbiter.master.admin.Access;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.master.admin.TokenFile;
@@ -299,7 +299,7 @@ public final class MasterNode implements AutoCloseable {
                 new InetSocketAddress(address.host(), address.port()),
                 answers,
                 registry,
-                settings.security().adminTls() ? tls : null,
+                tls,
                 access,
                 settings.console());
     }
@@ -323,34 +323,17 @@ public final class MasterNode implements AutoCloseable {
                     given.openMetrics(),
                     hosts);
         }
-        String tooMany = whoMayCommand(settings);
-        if (tooMany != null) {
-            LOG.warn("admin {}: {}", admin, tooMany);
+        TlsSettings tls = settings.security().tls();
+        if (tls != null) {
+            // A settings file can't have TLS without roles. Settings that were built in code fail closed.
+            return Access.of(tls.rules(), new TreeMap<>(), null, false, hosts);
         }
-        if (settings.security().tls() != null && settings.security().adminTls()) {
-            return Access.anyCertificate(settings.security().tls().rules());
+        if (!admin.onLoopback()) {
+            LOG.warn(
+                    "admin {}: whoever reaches the admin port is an admin (set 'tls' and 'access', or use a loopback address)",
+                    admin);
         }
         return Access.everybody(hosts);
-    }
-
-    /**
-     * A warning that says who may give commands, if no roles are set. Null if roles are set, and for a trial on loopback without
-     * TLS.
-     */
-    static @Nullable String whoMayCommand(MasterSettings settings) {
-        if (settings.security().access() != null) {
-            return null;
-        }
-        if (settings.security().tls() != null && settings.security().adminTls()) {
-            return "whoever has a certificate of " + settings.security().tls().ca()
-                    + " is an admin, but for agents and masters (access: {certificates: {NAME: admin}} gives roles)";
-        }
-        return settings.security().tls() == null && settings.own().admin().onLoopback()
-                ? null
-                : "whoever reaches the admin port is an admin ("
-                        + (settings.security().tls() == null
-                                ? "set 'tls' and 'access', or use a loopback address)"
-                                : "set 'access', and tls: {admin: true})");
     }
 
     /** A warning if clients of Redis Sentinel needn't log in and other hosts can reach the port; null otherwise. */
@@ -541,8 +524,7 @@ public final class MasterNode implements AutoCloseable {
         }
         // Who doesn't encrypt has chosen to trust the network.
         if (settings.security().tls() != null) {
-            Stream.of(whoMayCommand(settings), whoMayAskSentinel(settings))
-                    .filter(Objects::nonNull)
+            Stream.ofNullable(whoMayAskSentinel(settings))
                     .forEach(tooMany -> problems.add(settings.name() + ": " + tooMany));
         }
         return problems;

@@ -32,7 +32,6 @@ import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.names.OwnZone;
-import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.sentinel.SentinelSettings;
 import org.haarbiter.settings.Credentials;
 import org.haarbiter.settings.OwnerOnlyFile;
@@ -121,13 +120,11 @@ public record MasterSettings(
      * @param sentinelCredentials the credentials that clients of Redis Sentinel must give; null for none
      * @param tls the TLS settings for agents, Raft and the admin port; null for plain connections, only on loopback or a private
      *     network
-     * @param adminTls whether the admin port speaks TLS, too; only with {@code tls}
-     * @param access who may do what at the admin port; null if that isn't set
+     * @param access who may do what at the admin port; null if that isn't set, which the settings file allows only without TLS
      */
     public record Security(
             @Nullable Credentials sentinelCredentials,
             @Nullable TlsSettings tls,
-            boolean adminTls,
             @Nullable AccessSettings access) {}
 
     /**
@@ -260,11 +257,9 @@ public record MasterSettings(
         Timing timing = Timing.read(root.section("timing"));
         Section names = root.section("dns");
         Section tls = root.section("tls");
-        boolean encrypted = tls.given() && tls.flag("admin", true);
-        Path dataDirectory = root.path("data-directory");
-        // A master that has run without goes on after an upgrade; MasterNode warns of it.
+        Section access = root.section("access");
         root.check(
-                !encrypted || root.has("access") || JraftNode.mayHaveRun(dataDirectory),
+                !tls.given() || access.given(),
                 "access",
                 "missing",
                 "must say who may do what where there is 'tls', such as access: {certificates: {alice: admin}}");
@@ -274,7 +269,7 @@ public record MasterSettings(
                 masters,
                 root.flag("join", false),
                 new Storage(
-                        dataDirectory,
+                        root.path("data-directory"),
                         root.path("audit-file"),
                         root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000)),
                 timing,
@@ -290,8 +285,7 @@ public record MasterSettings(
                 new Security(
                         sentinelCredentials(root),
                         TlsSettings.ofArbiter(tls, root.name("cluster-id")),
-                        encrypted,
-                        access(root.section("access"), encrypted, masters.get(name))),
+                        access(access, tls.given(), masters.get(name))),
                 hooks(root.section("hooks")),
                 ConsoleSettings.read(root.section("console")));
     }

@@ -86,11 +86,6 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
-    /** True if the directory holds or has held a member's log, or if that can't be told. */
-    static boolean mayHaveBeenUsed(Path path) {
-        return !Files.notExists(path.resolve(IDENTITY));
-    }
-
     private static void closeAfter(Exception failure, @Nullable FileChannel lockFile) {
         if (lockFile != null) {
             try {

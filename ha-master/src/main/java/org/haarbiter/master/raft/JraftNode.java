@@ -22,7 +22,6 @@ import com.google.protobuf.Message;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -90,11 +89,6 @@ public final class JraftNode implements ReplicatedLog {
     private volatile @Nullable NodeImpl node;
     private volatile @Nullable Endpoint leader;
     private volatile long leadingTerm = -1;
-
-    /** Whether a member has run with this data directory; true where that can't be told. For any thread. */
-    public static boolean mayHaveRun(Path dataDirectory) {
-        return DataDirectory.mayHaveBeenUsed(dataDirectory);
-    }
 
     /** Touches nothing yet. */
     public JraftNode(RaftSettings settings, LogListener listener) {

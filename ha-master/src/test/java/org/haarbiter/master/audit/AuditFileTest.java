@@ -49,7 +49,7 @@ class AuditFileTest {
     }
 
     @Test
-    void filesOfAnEarlierVersionAreClosedToOthers(@TempDir Path directory) throws IOException {
+    void worldReadableFilesAreClosedToOthers(@TempDir Path directory) throws IOException {
         Path file = Files.createFile(directory.resolve("switches.jsonl"));
         Path rotated = Files.createFile(directory.resolve("switches.jsonl.1"));
         for (Path each : List.of(file, rotated)) {

@@ -124,24 +124,32 @@ class MasterSettingsTest {
     }
 
     @Test
-    void withoutRolesItIsToldWhoMayCommand() throws Exception {
+    void tlsWithoutAccessIsRejected() throws Exception {
         String tls = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt}\n";
-        assertThatThrownBy(() -> read(MASTERS, "m1", tls))
-                .hasMessageContaining("access: missing (must say who may do what where there is 'tls'");
-        // What a master has that ran before.
+        String access = "access: {certificates: {alice: admin}}\n";
+        String missing = "access: missing (must say who may do what where there is 'tls'";
+        assertThat(read(MASTERS, "m1", tls + access).security().access()).isNotNull();
+        assertThatThrownBy(() -> read(MASTERS, "m1", tls)).hasMessageContaining(missing);
+        assertThatThrownBy(() -> read(MASTERS, "m1", tls + "access:\n")).hasMessageContaining("access");
+        assertThatThrownBy(() -> read(MASTERS, "m1", tls + "access: {}\n")).hasMessageContaining("access");
+        assertThatThrownBy(() -> read(MASTERS, "m1", tls.replace("}", ", admin: false}")))
+                .hasMessageContaining(missing);
+
+        // A master that has run before gets no exemption.
         Files.createFile(Files.createDirectory(directory.resolve("raft")).resolve("identity"));
-        assertThat(MasterNode.whoMayCommand(read(MASTERS, "m1", tls)))
-                .contains("whoever has a certificate of ", "access: {certificates: {NAME: admin}}");
-        assertThat(MasterNode.whoMayCommand(read(MASTERS, "m1", tls + "access: {certificates: {alice: admin}}\n")))
-                .isNull();
-        assertThat(MasterNode.whoMayCommand(read(MASTERS, "m1", ""))).contains("whoever reaches the admin port");
-        assertThat(MasterNode.whoMayCommand(read(MASTERS, "m1", tls.replace("}", ", admin: false}"))))
-                .contains("whoever reaches the admin port", "tls: {admin: true}");
-        String local = MASTERS.replaceAll("admin: \"[^:]+:", "admin: \"127.0.0.1:");
-        assertThat(MasterNode.whoMayCommand(read(local, "m1", ""))).isNull();
-        assertThat(MasterNode.whoMayCommand(read(local, "m1", tls.replace("}", ", admin: false}"))))
-                .as("other users of the host reach loopback")
-                .contains("whoever reaches the admin port");
+        assertThatThrownBy(() -> read(MASTERS, "m1", tls)).hasMessageContaining(missing);
+    }
+
+    @Test
+    void noSettingTrustsCertificatesThatNameNoCluster() {
+        for (String setting :
+                List.of("old-names: true", "agent-name: '{member}.{group}.example'", "master-name: '{name}.example'")) {
+            String lines = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt, " + setting
+                    + "}\naccess: {certificates: {alice: admin}}\n";
+            assertThatThrownBy(() -> read(MASTERS, "m1", lines))
+                    .isInstanceOf(SettingsException.class)
+                    .hasMessageContaining("tls." + setting.substring(0, setting.indexOf(':')));
+        }
     }
 
     @Test
@@ -166,10 +174,8 @@ class MasterSettingsTest {
                 .replaceAll("(?m)^# ?", "")
                 .replace("/etc/ha-arbiter", directory.toString());
         MasterSettings settings = read(MASTERS, "m1", lines);
-        assertThat(settings.security().adminTls()).isTrue();
         assertThat(Objects.requireNonNull(settings.security().tls()).rules())
-                .isEqualTo(
-                        new PeerRules(PeerRules.USUAL.agent(), PeerRules.USUAL.master(), settings.clusterId(), false));
+                .isEqualTo(PeerRules.USUAL.in(settings.clusterId()));
         assertThat(settings.security().access())
                 .isEqualTo(new MasterSettings.AccessSettings(
                         new TreeMap<>(Map.of("alice", Role.ADMIN, "OU=dba", Role.OPERATOR, "prometheus", Role.VIEWER)),

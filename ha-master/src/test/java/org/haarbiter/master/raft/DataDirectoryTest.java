@@ -31,7 +31,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void oneOfAnEarlierVersionIsClosedToOthers() throws Exception {
+    void aWorldReadableDirectoryIsClosedToOthers() throws Exception {
         Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwxr-xr-x"));
         DataDirectory.open(settings("one", SELF)).close();
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))

@@ -151,8 +151,8 @@ class CopyLinkTest {
     @Test
     void aRefusedCertificateEndsTheCopyThatIsUnderWay(@TempDir Path directory) throws Exception {
         TestAuthority authority = new TestAuthority(directory, "ours");
-        TlsSettings files = authority.issue("donor", "EC", "ip:127.0.0.1,uri:ha-arbiter://agent/orders/a");
-        TlsSettings stolen = authority.issue("thief", "EC", "ip:127.0.0.2,uri:ha-arbiter://agent/orders/b");
+        TlsSettings files = authority.issue("donor", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/a");
+        TlsSettings stolen = authority.issue("thief", "EC", "ip:127.0.0.2,uri:ha-arbiter://eu/agent/orders/b");
         Path refused = Files.createFile(directory.resolve("refused"));
         Tls donors =
                 Tls.load(new TlsSettings(files.certificate(), files.key(), files.ca(), true, PeerRules.USUAL, refused));
@@ -182,8 +182,8 @@ class CopyLinkTest {
     @Test
     void anAgentOfAnotherGroupOrAPersonGetsNothingThoughItKnowsThePassword(@TempDir Path directory) throws Exception {
         TestAuthority authority = new TestAuthority(directory, "ours");
-        Tls orders = Tls.load(authority.issue("orders", "EC", "ip:127.0.0.1,uri:ha-arbiter://agent/orders/a"));
-        for (String name : List.of("ip:127.0.0.1,uri:ha-arbiter://agent/other/x", "email:alice@example.org")) {
+        Tls orders = Tls.load(authority.issue("orders", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/a"));
+        for (String name : List.of("ip:127.0.0.1,uri:ha-arbiter://eu/agent/other/x", "email:alice@example.org")) {
             Tls stranger = Tls.load(authority.issue("stranger", "EC", name));
             try (ServerSocket port = port()) {
                 Future<?> sent = beside(() -> CopyLink.toRecipient(port.accept(), SERVER, "secret", orders));
@@ -210,8 +210,9 @@ class CopyLinkTest {
     @Test
     void withTlsBothShowACertificateAndTheDonorsNamesItsHost(@TempDir Path directory) throws Exception {
         TestAuthority authority = new TestAuthority(directory, "ours");
-        Tls donors = Tls.load(authority.issue("donor", "EC", "ip:127.0.0.1,uri:ha-arbiter://agent/orders/a"));
-        Tls recipients = Tls.load(authority.issue("recipient", "EC", "ip:127.0.0.2,uri:ha-arbiter://agent/orders/b"));
+        Tls donors = Tls.load(authority.issue("donor", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/a"));
+        Tls recipients =
+                Tls.load(authority.issue("recipient", "EC", "ip:127.0.0.2,uri:ha-arbiter://eu/agent/orders/b"));
         try (ServerSocket port = port()) {
             Future<?> sent = beside(() -> {
                 try (CopyLink link = CopyLink.toRecipient(port.accept(), SERVER, "secret", donors)) {
