@@ -25,7 +25,6 @@ public final class AgentConnection {
     // The rest belongs to the event loop.
     private String provenGroup = "";
     private String provenMember = "";
-    private boolean readsBriefs;
 
     /** The answer that was last sent. The agent has all of it but the position from the last whole one. */
     private @Nullable Answer basis;
@@ -61,15 +60,10 @@ public final class AgentConnection {
     }
 
     private LinkFrame frame(Answer answer) {
-        LinkFrame brief = readsBriefs && basis != null ? LinkWriter.brief(answer, basis) : null;
+        LinkFrame brief = basis != null ? LinkWriter.brief(answer, basis) : null;
         // The next answer is made from this one, so the two are quickly compared.
         basis = answer;
         return brief == null ? LinkWriter.frame(answer) : brief;
-    }
-
-    /** The agent has sent a brief heartbeat, so it reads brief answers. On the event loop. */
-    void readsBriefs() {
-        readsBriefs = true;
     }
 
     private void send(Supplier<LinkFrame> framing) {

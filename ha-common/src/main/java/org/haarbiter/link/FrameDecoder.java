@@ -35,7 +35,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
     /** The frame length below which fields aren't counted: a shorter frame can't have enough fields to matter. */
     private static final int FEW_BYTES = 2 << 10;
 
-    /** A parser that drops the unknown fields of a sender of a later version. If kept, they would take more than all the rest. */
+    /** A parser that drops unknown fields. If they were kept, a hostile peer could use them to exhaust the heap. */
     private static final Parser<LinkFrame> PARSER = DiscardUnknownFieldsParser.wrap(LinkFrame.parser());
 
     private final int mostBytes;

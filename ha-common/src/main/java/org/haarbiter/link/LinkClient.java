@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.time.Ticker;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.wire.LinkReader;
 import org.haarbiter.wire.LinkWriter;
@@ -90,6 +91,7 @@ public final class LinkClient implements AutoCloseable {
     private @Nullable InetAddress address;
     private boolean resolving;
     private int backoffMillis = MIN_BACKOFF_MILLIS;
+    private boolean mismatchLogged;
 
     /**
      * Doesn't connect yet.
@@ -244,7 +246,7 @@ public final class LinkClient implements AutoCloseable {
             if (!known && result != null) {
                 connect(result);
             } else if (!known) {
-                failed(sentence);
+                failed(sentence, false);
             }
         });
     }
@@ -286,17 +288,19 @@ public final class LinkClient implements AutoCloseable {
         });
     }
 
-    private void failed(String reason) {
+    /** Ends an attempt and schedules the next. A version mismatch is logged even after another failure, as when a master is upgraded. */
+    private void failed(String reason, boolean versionMismatch) {
         channel = null;
         ready = null;
         talking = null;
         boolean was = connected;
         connected = false;
-        if (failure == null && !closed) {
+        if ((failure == null || (versionMismatch && !mismatchLogged)) && !closed) {
             LOG.warn("link to {} {}: {}; trying again", what, remote, reason);
         }
+        mismatchLogged = versionMismatch;
         failure = "link to " + what + " " + remote + ": " + reason
-                + " (must be a running process that this machine reaches)";
+                + (versionMismatch ? "" : " (must be a running process that this machine reaches)");
         if (!closed) {
             // Half of it by chance, so that the agents of a master that came back don't all arrive at once.
             int wait = backoffMillis / 2 + ThreadLocalRandom.current().nextInt(backoffMillis / 2 + 1);
@@ -311,7 +315,6 @@ public final class LinkClient implements AutoCloseable {
     private final class Handler extends SimpleChannelInboundHandler<LinkFrame> {
         private @Nullable String reason;
         private int unheardTicks;
-        private boolean readsBriefs;
 
         /** The heartbeat that was last sent whole. */
         private @Nullable Heartbeat basis;
@@ -323,6 +326,7 @@ public final class LinkClient implements AutoCloseable {
         private boolean heard;
         private boolean gaveUp;
         private boolean refused;
+        private boolean versionMismatch;
 
         Handler() {
             super(LinkFrame.class);
@@ -402,8 +406,7 @@ public final class LinkClient implements AutoCloseable {
         /** The frame of a message on this connection: a brief one if the master knows all but its figures. */
         private LinkFrame frame(Outgoing outgoing) {
             Heartbeat heartbeat = outgoing.heartbeat;
-            LinkFrame brief =
-                    heartbeat != null && basis != null && readsBriefs ? LinkWriter.brief(heartbeat, basis) : null;
+            LinkFrame brief = heartbeat != null && basis != null ? LinkWriter.brief(heartbeat, basis) : null;
             if (brief != null) {
                 return brief;
             }
@@ -429,6 +432,10 @@ public final class LinkClient implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, LinkFrame frame) throws WireException {
+            if (frame.getFormatVersion() != FormatVersion.CURRENT) {
+                versionMismatch = true;
+                throw new WireException(FormatVersion.peerMismatch("the other end", frame.getFormatVersion()));
+            }
             unheardTicks = 0;
 
             switch (frame.getBodyCase()) {
@@ -445,7 +452,6 @@ public final class LinkClient implements AutoCloseable {
                     listener.answer(remote, answer);
                 }
                 case PONG -> {
-                    readsBriefs = frame.getPong().getReadsBriefs();
                     basis = frame.getPong().getLacksBasis() ? null : basis;
                     heard();
                 }
@@ -463,6 +469,7 @@ public final class LinkClient implements AutoCloseable {
                     LOG.info("link to {} {}: connected again", what, remote);
                 }
                 failure = null;
+                mismatchLogged = false;
                 listener.connected(remote);
             }
         }
@@ -496,12 +503,12 @@ public final class LinkClient implements AutoCloseable {
          */
         private void ended() {
             String sentence = reason == null ? "the other end closed the connection" : reason;
-            if (open && !heard && !gaveUp) {
+            if (open && !heard && !gaveUp && !versionMismatch) {
                 sentence += ", before it had said anything; "
                         + (tls == null ? "does it want TLS?" : "does it trust this agent's certificate?")
                         + " Its log says why";
             }
-            failed(sentence);
+            failed(sentence, versionMismatch);
         }
     }
 }

@@ -23,6 +23,7 @@ import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.time.Ticker;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.wire.LinkReader;
 import org.haarbiter.wire.LinkWriter;
@@ -338,13 +339,19 @@ public final class LinkServer implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, LinkFrame frame) throws WireException {
+            if (frame.getFormatVersion() != FormatVersion.CURRENT) {
+                refused(PortLimits.Reason.PROTOCOL, FormatVersion.peerMismatch("the agent", frame.getFormatVersion()));
+                // The pong tells the agent this version. Closing now could discard it, so the agent or the idle timeout
+                // closes.
+                pong(context);
+                return;
+            }
             switch (frame.getBodyCase()) {
                 case HEARTBEAT -> {
                     roundEnd.news();
                     heard(context, reader.heartbeat(frame.getHeartbeat()));
                 }
                 case BRIEF -> {
-                    agent.readsBriefs();
                     Heartbeat heartbeat = reader.heartbeat(frame.getBrief());
                     if (heartbeat != null) {
                         heard(context, heartbeat);
@@ -361,14 +368,18 @@ public final class LinkServer implements AutoCloseable {
                 }
                 case PING -> {
                     heard = true;
-                    // A peer that pings and doesn't read gets no more pongs than fit.
-                    if (context.channel().isWritable()) {
-                        Frames.send(context.channel(), LinkWriter.pong());
-                    }
+                    pong(context);
                 }
                 case ANSWER, BRIEF_ANSWER, PEER_ANSWER, PONG, BODY_NOT_SET ->
                     throw new WireException(
                             "frame: " + frame.getBodyCase() + " (must be a heartbeat, a request or a ping)");
+            }
+        }
+
+        private void pong(ChannelHandlerContext context) {
+            // A peer that pings and doesn't read gets no more pongs than fit.
+            if (context.channel().isWritable()) {
+                Frames.send(context.channel(), LinkWriter.pong());
             }
         }
 

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LinkWriter {
     private static final LinkFrame PING =
-            LinkFrame.newBuilder().setPing(PingMessage.getDefaultInstance()).build();
+            newFrame().setPing(PingMessage.getDefaultInstance()).build();
     private static final LinkFrame PONG = pong(false);
     private static final LinkFrame LACKS_BASIS = pong(true);
 
@@ -47,7 +47,7 @@ public final class LinkWriter {
 
     /** The heartbeat's frame. */
     public static LinkFrame frame(Heartbeat heartbeat) {
-        return LinkFrame.newBuilder()
+        return newFrame()
                 .setHeartbeat(HeartbeatMessage.newBuilder()
                         .setSession(heartbeat.session())
                         .setSequence(heartbeat.sequence())
@@ -79,7 +79,7 @@ public final class LinkWriter {
         if (!sighting.applied().equals(sighting.received())) {
             message.setApplied(sighting.applied());
         }
-        return LinkFrame.newBuilder().setBrief(message).build();
+        return newFrame().setBrief(message).build();
     }
 
     /**
@@ -90,7 +90,7 @@ public final class LinkWriter {
      */
     public static @Nullable LinkFrame brief(Answer answer, Answer basis) {
         return answer.session() == basis.session() && answer.goal().sameButForPosition(basis.goal())
-                ? LinkFrame.newBuilder()
+                ? newFrame()
                         .setBriefAnswer(BriefAnswerMessage.newBuilder()
                                 .setSequence(answer.sequence())
                                 .setPrimaryPosition(answer.goal().primaryPosition()))
@@ -105,7 +105,7 @@ public final class LinkWriter {
 
     /** The answer's frame. */
     public static LinkFrame frame(Answer answer) {
-        return LinkFrame.newBuilder()
+        return newFrame()
                 .setAnswer(AnswerMessage.newBuilder()
                         .setSession(answer.session())
                         .setSequence(answer.sequence())
@@ -115,7 +115,7 @@ public final class LinkWriter {
 
     /** The request's frame. */
     public static LinkFrame frame(PeerRequest request) {
-        return LinkFrame.newBuilder()
+        return newFrame()
                 .setPeerRequest(PeerRequestMessage.newBuilder()
                         .setGroup(request.group())
                         .setMember(request.member())
@@ -129,7 +129,7 @@ public final class LinkWriter {
 
     /** The frame of the answer to a peer's request. */
     public static LinkFrame frame(PeerAnswer answer) {
-        return LinkFrame.newBuilder()
+        return newFrame()
                 .setPeerAnswer(PeerAnswerMessage.newBuilder()
                         .setMember(answer.member())
                         .setSession(answer.session())
@@ -339,9 +339,13 @@ public final class LinkWriter {
         return Printable.cut(sentence, WireLimits.SENTENCE);
     }
 
+    private static LinkFrame.Builder newFrame() {
+        return LinkFrame.newBuilder().setFormatVersion(FormatVersion.CURRENT);
+    }
+
     private static LinkFrame pong(boolean lacksBasis) {
-        return LinkFrame.newBuilder()
-                .setPong(PongMessage.newBuilder().setReadsBriefs(true).setLacksBasis(lacksBasis))
+        return newFrame()
+                .setPong(PongMessage.newBuilder().setLacksBasis(lacksBasis))
                 .build();
     }
 }

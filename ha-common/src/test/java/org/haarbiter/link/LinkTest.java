@@ -19,10 +19,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.net.FreeEndpoint;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.time.Ticker;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.wire.LinkReader;
 import org.haarbiter.wire.LinkWriter;
@@ -164,7 +166,8 @@ class LinkTest {
     @Test
     void anAgentThatReadsSlowlyGetsTheNewestAnswerAndFillsNoMemory() throws Exception {
         int answers = 20_000;
-        String reason = "x".repeat(1000);
+        // Each differs from the last, so that none is sent as a brief answer.
+        String reason = "x".repeat(990);
         try (LinkServer server = server(QUICK);
                 Socket slow = new Socket()) {
             slow.setReceiveBufferSize(16 << 10);
@@ -174,9 +177,9 @@ class LinkTest {
             connection().send(answer(1, reason));
             int frames = readUntil(slow.getInputStream(), LinkWriter.frame(answer(1, reason)));
             for (int i = 2; i <= answers; i++) {
-                connection().send(answer(i, reason));
+                connection().send(answer(i, reason + i));
             }
-            frames += readUntil(slow.getInputStream(), LinkWriter.frame(answer(answers, reason)));
+            frames += readUntil(slow.getInputStream(), LinkWriter.frame(answer(answers, reason + answers)));
             assertThat(frames).isBetween(2, answers / 10);
             assertThat(server.connections()).isEqualTo(1);
         }
@@ -193,14 +196,15 @@ class LinkTest {
                     new LinkClient(endpoint, "master", null, PeerCheck.ANYBODY, patient, loop, Ticker.SYSTEM, agent)) {
                 client.start();
                 try (Socket accepted = silent.accept()) {
-                    String detail = "x".repeat(1000);
+                    String detail = "x".repeat(990);
                     accepted.setSoTimeout(15_000);
                     client.send(heartbeat(1, detail));
                     int frames = readUntil(accepted.getInputStream(), LinkWriter.frame(heartbeat(1, detail)));
                     for (int i = 2; i <= 20_000; i++) {
-                        client.send(heartbeat(i, detail));
+                        client.send(heartbeat(i, detail + i));
                     }
-                    frames += readUntil(accepted.getInputStream(), LinkWriter.frame(heartbeat(20_000, detail)));
+                    frames +=
+                            readUntil(accepted.getInputStream(), LinkWriter.frame(heartbeat(20_000, detail + 20_000)));
                     assertThat(frames).isBetween(2, 2000);
                 }
             }
@@ -252,7 +256,7 @@ class LinkTest {
             case "endless length" -> new byte[] {-1, -1, -1, -1, 1};
             case "http" -> "GET / HTTP/1.1\r\nHost: a\r\n\r\n".repeat(10).getBytes(StandardCharsets.UTF_8);
             case "not protobuf" -> new byte[] {2, 15, 15};
-            case "empty" -> new byte[] {0};
+            case "empty" -> delimited(LinkWriter.ping().toBuilder().clearPing().build());
             case "an answer" -> delimited(LinkWriter.frame(answer(1, "")));
             case "bad heartbeat" ->
                 delimited(LinkWriter.frame(heartbeat(1, "")).toBuilder()
@@ -275,6 +279,58 @@ class LinkTest {
             assertThat(master.heartbeats).hasSize(1);
             assertThat(agent.events).containsExactly("connected");
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {FormatVersion.NONE, FormatVersion.CURRENT + 1})
+    void anAgentOfAnotherFormatVersionIsIgnoredAndToldThisVersion(int version) throws Exception {
+        try (LinkServer server = server(QUICK);
+                Socket socket = new Socket(endpoint.host(), endpoint.port())) {
+            socket.setSoTimeout(15_000);
+            socket.getOutputStream().write(delimited(withVersion(LinkWriter.frame(heartbeat(1, "")), version)));
+            assertThat(LinkFrame.parseDelimitedFrom(socket.getInputStream()).getFormatVersion())
+                    .isEqualTo(FormatVersion.CURRENT);
+            assertThat(master.heartbeats).isEmpty();
+            assertThat(server.limits().refused()).containsEntry("protocol", 1L);
+        }
+    }
+
+    @Test
+    void aMasterOfAnotherFormatVersionIsIgnoredAndReported() throws Exception {
+        int version = FormatVersion.CURRENT + 1;
+        try (ServerSocket other = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST));
+                LinkClient client = client();
+                Socket accepted = other.accept()) {
+            accepted.getOutputStream().write(delimited(withVersion(LinkWriter.frame(answer(1, "")), version)));
+            await("the failure is reported", () -> client.failure() != null);
+            assertThat(client.failure())
+                    .isEqualTo("link to master " + endpoint + ": the other end has format version " + version
+                            + ", but this process requires format version " + FormatVersion.CURRENT
+                            + "; install the same release on all masters and agents");
+            assertThat(agent.answers).isEmpty();
+            assertThat(agent.events).isEmpty();
+        }
+    }
+
+    @Test
+    void theHostCheckComparesFormatVersions() throws Exception {
+        try (LinkServer server = server(QUICK)) {
+            assertThat(LinkTrial.problem(endpoint, null, "g", "m", 15_000)).isNull();
+            assertThat(server.limits().refused()).containsEntry("protocol", 0L);
+        }
+        int version = FormatVersion.CURRENT + 1;
+        try (ServerSocket other = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST))) {
+            var problem = CompletableFuture.supplyAsync(
+                    () -> String.valueOf(LinkTrial.problem(endpoint, null, "g", "m", 15_000)));
+            try (Socket accepted = other.accept()) {
+                accepted.getOutputStream().write(delimited(withVersion(LinkWriter.pong(), version)));
+                assertThat(problem.get()).isEqualTo(FormatVersion.peerMismatch("the master", version));
+            }
+        }
+    }
+
+    private static LinkFrame withVersion(LinkFrame frame, int version) {
+        return frame.toBuilder().setFormatVersion(version).build();
     }
 
     @Test

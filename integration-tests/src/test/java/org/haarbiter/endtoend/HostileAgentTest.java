@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.wire.ClusterNodeMessage;
 import org.haarbiter.wire.EndpointMessage;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.wire.HeartbeatMessage;
 import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.wire.NodeAddressMessage;
@@ -93,6 +94,7 @@ class HostileAgentTest {
         try (Socket socket = new Socket(port.host(), port.port())) {
             for (int i = 1; i <= times; i++) {
                 LinkFrame.newBuilder()
+                        .setFormatVersion(FormatVersion.CURRENT)
                         .setHeartbeat(HeartbeatMessage.newBuilder()
                                 .setSession(7)
                                 .setSequence(i)

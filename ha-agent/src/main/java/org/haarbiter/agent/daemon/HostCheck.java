@@ -198,9 +198,7 @@ final class HostCheck {
         String problem = !listens(master)
                 ? "no connection within " + CONNECT_LIMIT_MILLIS
                         + " ms (is ha-master running there, and the port open in every firewall between?)"
-                : tls == null
-                        ? null
-                        : LinkTrial.problem(master, tls, identity.group(), identity.member(), CONNECT_LIMIT_MILLIS);
+                : LinkTrial.problem(master, tls, identity.group(), identity.member(), CONNECT_LIMIT_MILLIS);
         return new Finding("master " + master, problem == null ? List.of() : List.of(problem));
     }
 

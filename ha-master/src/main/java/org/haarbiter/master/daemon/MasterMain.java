@@ -8,6 +8,7 @@ import java.util.concurrent.ExecutionException;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.link.Tls;
 import org.haarbiter.logging.Logging;
+import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.raft.RaftStartException;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.supervisor.Supervisor;
@@ -24,7 +25,7 @@ public final class MasterMain {
             usage: ha-master --config FILE [--check]
 
               --config FILE   the settings; every key: docs/configuration.md
-              --check         read the settings, say what is wrong with them, and end
+              --check         check the settings and the data directory's format version, and end
             """;
 
     private MasterMain() {}
@@ -62,6 +63,13 @@ public final class MasterMain {
             System.err.println(e.getMessage());
             System.exit(2);
             return;
+        }
+        try {
+            // Before the audit file and the DNS provider are opened: a master of the wrong release must change nothing.
+            JraftNode.checkFormatVersion(settings.storage().dataDirectory());
+        } catch (RaftStartException e) {
+            System.err.println("ha-master can't start: " + e.getMessage());
+            System.exit(1);
         }
         if (check) {
             System.out.println(file + ": no mistakes");

@@ -14,19 +14,25 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.settings.OwnerOnlyFile;
+import org.haarbiter.wire.FormatVersion;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.NativeLibraryLoader;
 
 /**
- * The directory that holds one member's log. It is locked against a second process, and records its owner. The Raft library itself
- * would silently take the log of another cluster, or of another member.
+ * The directory that holds one member's log. It is locked against a second process, and records its format version and owner.
+ * The Raft library itself would silently take the log of another cluster, or of another member.
  */
 final class DataDirectory implements AutoCloseable {
     private static final String IDENTITY = "identity";
     private static final String LOCK = "lock";
     private static final String PROBE = "write-probe";
+
+    /** The first line of the identity file. */
+    private static final Pattern FORMAT_LINE = Pattern.compile("format ([0-9]{1,9})\n");
 
     /** Permissions for the owner only, since the log reveals all groups and their addresses. */
     private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
@@ -45,10 +51,11 @@ final class DataDirectory implements AutoCloseable {
     /**
      * Locks and checks the directory, making it if it is missing.
      *
-     * @throws RaftStartException when it can't be written, is in use, or belongs to another cluster or member
+     * @throws RaftStartException when it can't be written, is in use, has another format version, or belongs to another cluster or member
      */
     static DataDirectory open(RaftSettings settings) throws RaftStartException {
         Path path = settings.dataDirectory().toAbsolutePath();
+        checkFormatVersion(path);
         try {
             Files.createDirectories(path, OWNER_ONLY);
             OwnerOnlyFile.closeToOthers(path);
@@ -83,6 +90,30 @@ final class DataDirectory implements AutoCloseable {
         } catch (RaftStartException e) {
             closeAfter(e, lockFile);
             throw e;
+        }
+    }
+
+    /**
+     * Checks, without writing anything, that the directory is new or has this build's format version.
+     *
+     * @throws RaftStartException when it has another version, or the version can't be read
+     */
+    static void checkFormatVersion(Path path) throws RaftStartException {
+        Path file = path.resolve(IDENTITY);
+        if (!Files.exists(file)) {
+            return;
+        }
+        Matcher line;
+        try {
+            line = FORMAT_LINE.matcher(Files.readString(file));
+        } catch (IOException e) {
+            throw new RaftStartException(
+                    "raft log: " + file + " can't be read (" + e + "); run the master as the user that owns it", e);
+        }
+        int found = line.lookingAt() ? Integer.parseInt(line.group(1)) : FormatVersion.NONE;
+        if (found != FormatVersion.CURRENT) {
+            throw new RaftStartException(
+                    "raft log: " + FormatVersion.dataMismatch("the data directory " + path, found), null);
         }
     }
 
@@ -149,7 +180,7 @@ final class DataDirectory implements AutoCloseable {
         String wanted = "cluster " + settings.clusterId() + "\nmember " + settings.self() + "\n";
         Path file = path.resolve(IDENTITY);
         if (Files.exists(file)) {
-            String found = Files.readString(file);
+            String found = FORMAT_LINE.matcher(Files.readString(file)).replaceFirst("");
             if (!found.equals(wanted)) {
                 throw new RaftStartException(
                         "raft log: the data directory " + path + " belongs to '" + oneLine(found) + "' (must be '"
@@ -169,7 +200,8 @@ final class DataDirectory implements AutoCloseable {
         Path draft = path.resolve(IDENTITY + ".new");
         try (FileChannel channel = FileChannel.open(
                 draft, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            writeAll(channel, ByteBuffer.wrap(wanted.getBytes(StandardCharsets.UTF_8)));
+            String identity = "format " + FormatVersion.CURRENT + "\n" + wanted;
+            writeAll(channel, ByteBuffer.wrap(identity.getBytes(StandardCharsets.UTF_8)));
             channel.force(true);
         }
         Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);

@@ -1,6 +1,8 @@
 package org.haarbiter.master.raft;
 
+import com.alipay.sofa.jraft.rpc.RpcRequests;
 import com.google.protobuf.Message;
+import java.util.OptionalInt;
 
 /**
  * One message between masters, as it is sent.
@@ -16,4 +18,22 @@ record Frame(PeerMessage kind, long call, Message message) {
 
     /** The size of a frame's head: kind and call. */
     static final int HEAD_BYTES = 1 + Long.BYTES;
+
+    /** The call number of the reply to a greeting of another format version. Real calls are numbered from 1. */
+    private static final long VERSION_REPLY = 0;
+
+    /** The reply to a greeting of another format version: an error whose code is the sender's version. */
+    static Frame versionReply(int version) {
+        return new Frame(
+                PeerMessage.ERROR_ANSWER,
+                VERSION_REPLY,
+                RpcRequests.ErrorResponse.newBuilder().setErrorCode(version).build());
+    }
+
+    /** The sender's format version if this is a {@link #versionReply}; empty otherwise. */
+    OptionalInt repliedVersion() {
+        return call == VERSION_REPLY && message instanceof RpcRequests.ErrorResponse error
+                ? OptionalInt.of(error.getErrorCode())
+                : OptionalInt.empty();
+    }
 }

@@ -10,20 +10,34 @@ import io.netty.handler.codec.TooLongFrameException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.wire.FormatVersion;
 
 /**
  * Reads frames: a length of four bytes, the number of a {@link PeerMessage}, the call, and the message as protobuf. The
- * side that accepted the connection first reads a greeting: a length, the word {@code HARAFT1} and the cluster's group
- * id. Whatever doesn't fit ends the connection before anything is made of it: a length is checked before a byte is kept
+ * side that accepted the connection first reads a greeting: a length, the word {@code HARAFT} with the format version, and the
+ * cluster's group id. Whatever doesn't fit ends the connection before anything is made of it: a length is checked before a byte is kept
  * for it, a kind before its body is looked at.
  */
 final class FrameDecoder extends ByteToMessageDecoder {
-    static final String GREETING = "HARAFT1 ";
+    static final String GREETING = "HARAFT" + FormatVersion.CURRENT + " ";
+    private static final Pattern ANY_GREETING = Pattern.compile("HARAFT([0-9]{1,9}) (.*)", Pattern.DOTALL);
     private static final int MOST_GREETING_BYTES = 128;
 
     private final String groupId;
     private final boolean requests;
     private boolean greeted;
+    private boolean discarding;
+
+    /** The peer greeted with another format version. The decoder discards all further input. */
+    static final class VersionMismatchException extends CorruptedFrameException {
+        private static final long serialVersionUID = 1L;
+
+        VersionMismatchException(int found) {
+            super(FormatVersion.peerMismatch("the other master", found));
+        }
+    }
 
     private FrameDecoder(String groupId, boolean requests, boolean greeted) {
         this.groupId = groupId;
@@ -47,6 +61,9 @@ final class FrameDecoder extends ByteToMessageDecoder {
 
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws Exception {
+        if (discarding) {
+            in.skipBytes(in.readableBytes());
+        }
         if (in.readableBytes() < Integer.BYTES) {
             return;
         }
@@ -70,10 +87,16 @@ final class FrameDecoder extends ByteToMessageDecoder {
     }
 
     private void greet(String text) {
-        if (!text.startsWith(GREETING)) {
-            throw new CorruptedFrameException("the greeting is not that of a master of this version");
+        Matcher greeting = ANY_GREETING.matcher(text);
+        if (!greeting.matches()) {
+            throw new CorruptedFrameException("the greeting is not that of a master");
         }
-        String theirs = text.substring(GREETING.length());
+        int version = Integer.parseInt(greeting.group(1));
+        if (version != FormatVersion.CURRENT) {
+            discarding = true;
+            throw new VersionMismatchException(version);
+        }
+        String theirs = greeting.group(2);
         if (!theirs.equals(groupId)) {
             throw new CorruptedFrameException(
                     "the peer belongs to cluster '" + theirs + "' (must be '" + groupId + "')");

@@ -22,6 +22,7 @@ import com.google.protobuf.Message;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -89,6 +90,15 @@ public final class JraftNode implements ReplicatedLog {
     private volatile @Nullable NodeImpl node;
     private volatile @Nullable Endpoint leader;
     private volatile long leadingTerm = -1;
+
+    /**
+     * Checks, without writing anything, that a data directory is new or has this build's format version. For any thread.
+     *
+     * @throws RaftStartException naming both versions and the remedy
+     */
+    public static void checkFormatVersion(Path dataDirectory) throws RaftStartException {
+        DataDirectory.checkFormatVersion(dataDirectory.toAbsolutePath());
+    }
 
     /** Touches nothing yet. */
     public JraftNode(RaftSettings settings, LogListener listener) {

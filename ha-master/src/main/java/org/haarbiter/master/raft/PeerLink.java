@@ -29,10 +29,12 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -62,6 +64,7 @@ final class PeerLink {
     private boolean closed;
     private boolean connecting;
     private boolean failureTold;
+    private boolean mismatchLogged;
     private int pingsSinceAnswer;
 
     /** True if the peer has answered on the present connection: it accepted the greeting, and with TLS the certificate. */
@@ -200,6 +203,7 @@ final class PeerLink {
             proven = true;
             pauseMillis = FIRST_PAUSE_MILLIS;
             failureTold = false;
+            mismatchLogged = false;
             LOG.info("master {} is connected", peer);
             List<CompletableFuture<Void>> waiting = List.copyOf(awaitingReady);
             awaitingReady.clear();
@@ -424,7 +428,18 @@ final class PeerLink {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, Frame frame) {
-            answered(context.channel(), frame);
+            OptionalInt version = frame.repliedVersion();
+            if (version.isEmpty()) {
+                answered(context.channel(), frame);
+                return;
+            }
+            // Logged even after another failure: an upgraded master was unreachable first.
+            if (!mismatchLogged) {
+                mismatchLogged = true;
+                failureTold = true;
+                LOG.warn("{}", FormatVersion.peerMismatch("master " + peer, version.getAsInt()));
+            }
+            context.close();
         }
 
         @Override

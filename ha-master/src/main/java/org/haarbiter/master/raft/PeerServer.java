@@ -39,6 +39,7 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.link.Entrance;
 import org.haarbiter.link.PortLimits;
 import org.haarbiter.time.Ticker;
+import org.haarbiter.wire.FormatVersion;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -302,6 +303,12 @@ final class PeerServer implements RpcServer {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            if (cause instanceof FrameDecoder.VersionMismatchException) {
+                warn(channel, String.valueOf(cause.getMessage()));
+                // Closing now could discard the reply, so the other master or the greeting timeout closes.
+                channel.writeAndFlush(Frame.versionReply(FormatVersion.CURRENT));
+                return;
+            }
             Throwable reason = cause.getCause() == null ? cause : cause.getCause();
             warn(channel, reason.toString());
             context.close();

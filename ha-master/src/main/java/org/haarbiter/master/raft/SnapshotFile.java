@@ -7,20 +7,25 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
+import org.haarbiter.wire.FormatVersion;
 
-/** The one file of a snapshot: a mark, the checksum of what follows, its length, the state's bytes. */
+/** The one file of a snapshot: a mark, the format version, the state's checksum and length, the state's bytes. */
 final class SnapshotFile {
     static final String NAME = "state";
 
-    private static final int MARK = 0x48415331; // "HAS1"
-    private static final int HEAD_BYTES = Integer.BYTES + Integer.BYTES + Integer.BYTES;
+    private static final int MARK = 0x4841534e; // "HASN"
+    private static final int HEAD_BYTES = 4 * Integer.BYTES;
 
     private SnapshotFile() {}
 
     /** Writes and syncs the file. */
     static void write(Path file, byte[] state) throws IOException {
         ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
-        head.putInt(MARK).putInt(checksum(state)).putInt(state.length).flip();
+        head.putInt(MARK)
+                .putInt(FormatVersion.CURRENT)
+                .putInt(checksum(state))
+                .putInt(state.length)
+                .flip();
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             ByteBuffer[] parts = {head, ByteBuffer.wrap(state)};
             while (parts[1].hasRemaining() || parts[0].hasRemaining()) {
@@ -33,7 +38,7 @@ final class SnapshotFile {
     /**
      * Reads the state's bytes back from the file.
      *
-     * @throws IOException also when the file is damaged
+     * @throws IOException also when the file is damaged, or has another format version
      */
     static byte[] read(Path file) throws IOException {
         byte[] all = Files.readAllBytes(file);
@@ -42,11 +47,18 @@ final class SnapshotFile {
                     "the snapshot " + file + " has " + all.length + " bytes (must be at least " + HEAD_BYTES + ")");
         }
         ByteBuffer bytes = ByteBuffer.wrap(all);
-        int mark = bytes.getInt();
+        if (bytes.getInt() != MARK) {
+            throw new IOException("the file " + file + " is not a snapshot");
+        }
+        int version = bytes.getInt();
+        if (version != FormatVersion.CURRENT) {
+            throw new IOException(FormatVersion.dataMismatch("the snapshot " + file, version));
+        }
         int expected = bytes.getInt();
         int length = bytes.getInt();
-        if (mark != MARK || length != bytes.remaining()) {
-            throw new IOException("the snapshot " + file + " is no snapshot of this version, or was cut off");
+        if (length != bytes.remaining()) {
+            throw new IOException("the snapshot " + file + " is damaged: it has " + bytes.remaining()
+                    + " bytes of state (must be " + length + ")");
         }
         byte[] state = new byte[length];
         bytes.get(state);

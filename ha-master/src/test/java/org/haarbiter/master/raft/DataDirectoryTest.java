@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Map;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,6 +61,42 @@ class DataDirectoryTest {
         assertThatThrownBy(() -> DataDirectory.open(settings("one", new Endpoint("127.77.0.1", 7001))))
                 .isInstanceOf(RaftStartException.class)
                 .hasMessageContaining("127.77.0.1:7001");
+    }
+
+    @Test
+    void anotherFormatVersionIsRejectedAndNothingIsChanged() throws Exception {
+        String owner = "cluster one\nmember " + SELF + "\n";
+        int next = FormatVersion.CURRENT + 1;
+        Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwxr-xr-x"));
+        for (Map.Entry<String, String> each : Map.of(
+                        "format " + next + "\n" + owner, "has format version " + next, owner, "has no format version")
+                .entrySet()) {
+            Path identity = Files.writeString(path.resolve("identity"), each.getKey());
+            assertThatThrownBy(() -> DataDirectory.open(settings("one", SELF)))
+                    .isInstanceOf(RaftStartException.class)
+                    .hasMessageContaining(path + " " + each.getValue() + ", but this process requires format version "
+                            + FormatVersion.CURRENT)
+                    .hasMessageContaining("run the release that wrote it");
+            assertThat(path.toFile().list()).containsExactly("identity");
+            assertThat(Files.readString(identity)).isEqualTo(each.getKey());
+            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
+                    .isEqualTo("rwxr-xr-x");
+        }
+    }
+
+    @Test
+    void aSnapshotOfAnotherFormatVersionIsRejected() throws Exception {
+        Path file = path.resolve("state");
+        SnapshotFile.write(file, new byte[] {1, 2, 3});
+        int next = FormatVersion.CURRENT + 1;
+        Files.write(
+                file,
+                ByteBuffer.wrap(Files.readAllBytes(file))
+                        .putInt(Integer.BYTES, next)
+                        .array());
+        assertThatThrownBy(() -> SnapshotFile.read(file))
+                .isInstanceOf(IOException.class)
+                .hasMessage(FormatVersion.dataMismatch("the snapshot " + file, next));
     }
 
     @Test

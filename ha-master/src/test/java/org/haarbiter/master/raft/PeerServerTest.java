@@ -7,6 +7,9 @@ import com.alipay.sofa.jraft.rpc.RpcContext;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.alipay.sofa.jraft.rpc.RpcRequests;
 import com.google.protobuf.Message;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.channel.embedded.EmbeddedChannel;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -16,12 +19,21 @@ import java.io.ObjectInputStream;
 import java.io.ObjectOutputStream;
 import java.io.Serializable;
 import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Level;
+import java.util.logging.Logger;
+import org.haarbiter.link.PortLimits;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -137,7 +149,7 @@ class PeerServerTest {
     void aGreetedPeerIsAnswered() throws IOException {
         try (Socket socket = connect()) {
             DataOutputStream out = new DataOutputStream(socket.getOutputStream());
-            greet(out, "HARAFT1 ha-test");
+            greet(out, FrameDecoder.GREETING + "ha-test");
             frame(out, 1, ping());
             DataInputStream in = new DataInputStream(socket.getInputStream());
             byte[] answer = new byte[in.readInt() - Frame.HEAD_BYTES];
@@ -158,9 +170,67 @@ class PeerServerTest {
     @Test
     void anotherClusterIsRefused() throws IOException {
         disconnected(out -> {
-            greet(out, "HARAFT1 ha-other");
+            greet(out, FrameDecoder.GREETING + "ha-other");
             frame(out, 1, ping());
         });
+    }
+
+    /** Collects a logger's warnings, until its filter and level are reset. */
+    private static BlockingQueue<String> capture(Logger log) {
+        BlockingQueue<String> lines = new LinkedBlockingQueue<>();
+        log.setLevel(Level.WARNING);
+        log.setFilter(line -> lines.add(line.getMessage()));
+        return lines;
+    }
+
+    @Test
+    void aPeerOfAnotherFormatVersionIsLoggedAndToldThisVersion() throws Exception {
+        int version = FormatVersion.CURRENT + 1;
+        Logger log = Logger.getLogger(PortLimits.class.getName());
+        BlockingQueue<String> warnings = capture(log);
+        try (Socket socket = connect()) {
+            DataOutputStream out = new DataOutputStream(socket.getOutputStream());
+            greet(out, "HARAFT" + version + " ha-test");
+            // Nothing counts after that, not even a valid greeting.
+            greet(out, FrameDecoder.GREETING + "ha-test");
+            frame(out, 1, ping());
+            assertThat(socket.getInputStream().readAllBytes())
+                    .isEqualTo(encoded(Frame.versionReply(FormatVersion.CURRENT)));
+            assertThat(warnings.poll()).endsWith(FormatVersion.peerMismatch("the other master", version));
+            assertThat(pings).hasValue(0);
+        } finally {
+            log.setFilter(null);
+            log.setLevel(null);
+        }
+    }
+
+    @Test
+    void theConnectingMasterLogsAnotherFormatVersion() throws Exception {
+        int version = FormatVersion.CURRENT + 1;
+        Endpoint peer = RaftCluster.freeAddress();
+        Logger log = Logger.getLogger(PeerLink.class.getName());
+        BlockingQueue<String> warnings = capture(log);
+        try (ServerSocket other = new ServerSocket(peer.port(), 1, InetAddress.getByName(peer.host()))) {
+            CompletableFuture<Void> connected = transport.link(peer).whenReady();
+            try (Socket accepted = other.accept()) {
+                accepted.getOutputStream().write(encoded(Frame.versionReply(version)));
+                assertThat(warnings.poll(READ_LIMIT_MILLIS, TimeUnit.MILLISECONDS))
+                        .isEqualTo(FormatVersion.peerMismatch("master " + peer, version));
+                assertThat(connected).isNotDone();
+            }
+        } finally {
+            log.setFilter(null);
+            log.setLevel(null);
+        }
+    }
+
+    private static byte[] encoded(Frame frame) {
+        EmbeddedChannel channel = new EmbeddedChannel(FrameEncoder.INSTANCE);
+        channel.writeOutbound(frame);
+        ByteBuf buffer = channel.readOutbound();
+        byte[] bytes = ByteBufUtil.getBytes(buffer);
+        buffer.release();
+        return bytes;
     }
 
     @Test
@@ -172,12 +242,12 @@ class PeerServerTest {
     void serialisedObjectsAreNotRead() throws IOException {
         disconnected(out -> out.write(trap()));
         disconnected(out -> {
-            greet(out, "HARAFT1 ha-test");
+            greet(out, FrameDecoder.GREETING + "ha-test");
             out.write(trap());
         });
         for (PeerMessage kind : PeerMessage.values()) {
             disconnected(out -> {
-                greet(out, "HARAFT1 ha-test");
+                greet(out, FrameDecoder.GREETING + "ha-test");
                 frame(out, kind.number(), trap());
             });
         }
@@ -197,7 +267,7 @@ class PeerServerTest {
     void unknownKindsAndAnswersAreRefused() throws IOException {
         for (int kind : new int[] {0, 8, 64, 65, 67, 71, 72, 127, 128, 255}) {
             disconnected(out -> {
-                greet(out, "HARAFT1 ha-test");
+                greet(out, FrameDecoder.GREETING + "ha-test");
                 frame(out, kind, ping());
             });
         }
@@ -212,7 +282,7 @@ class PeerServerTest {
                 .setTerm(9)
                 .build();
         disconnected(out -> {
-            greet(out, "HARAFT1 ha-test");
+            greet(out, FrameDecoder.GREETING + "ha-test");
             frame(out, PeerMessage.TIMEOUT_NOW.number(), vote.toByteArray());
         });
     }
@@ -221,7 +291,7 @@ class PeerServerTest {
     void anImpossibleLengthIsRefusedBeforeItsBytesCome() throws IOException {
         for (int length : new int[] {Integer.MAX_VALUE, Frame.MOST_BYTES + 1, Frame.HEAD_BYTES - 1, 0, -1}) {
             disconnected(out -> {
-                greet(out, "HARAFT1 ha-test");
+                greet(out, FrameDecoder.GREETING + "ha-test");
                 out.writeInt(length); // and not one byte more
             });
         }
@@ -238,7 +308,7 @@ class PeerServerTest {
                 sockets.add(socket);
                 DataOutputStream out = new DataOutputStream(socket.getOutputStream());
                 try {
-                    greet(out, "HARAFT1 ha-test");
+                    greet(out, FrameDecoder.GREETING + "ha-test");
                     frame(out, 1, ping());
                     if (new DataInputStream(socket.getInputStream()).readInt() > 0) {
                         open++;

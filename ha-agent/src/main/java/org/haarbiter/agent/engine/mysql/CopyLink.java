@@ -18,6 +18,7 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.haarbiter.link.CertificateNames;
 import org.haarbiter.link.Tls;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Printable;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +50,7 @@ final class CopyLink implements AutoCloseable {
     /** The most that a frame may hold. */
     static final int LONGEST = 1 << 16;
 
-    private static final byte[] GREETING = "HACOPY1\n".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] GREETING = "HACOPY".getBytes(StandardCharsets.US_ASCII);
     private static final String[] TLS = {"TLSv1.3"};
     private static final int NONCE_BYTES = 32;
     private static final int CONNECT_MILLIS = 5_000;
@@ -104,10 +105,8 @@ final class CopyLink implements AutoCloseable {
             }
             CopyLink link = new CopyLink(socket, tls);
             byte[] mine = nonce();
-            link.out.write(GREETING);
-            link.out.write(mine);
-            link.out.flush();
-            byte[] theirs = link.greeted();
+            link.greet(mine);
+            byte[] theirs = link.greeted().nonceIfSameVersion("the donor's agent");
             link.out.write(proof(password, "recipient", server, mine, theirs));
             link.out.flush();
             link.check(proof(password, "donor", server, mine, theirs));
@@ -130,11 +129,11 @@ final class CopyLink implements AutoCloseable {
         try {
             accepted.setSoTimeout(GREETING_MILLIS);
             CopyLink link = new CopyLink(tls == null ? accepted : secured(accepted, tls), tls);
-            byte[] theirs = link.greeted();
+            Greeting greeting = link.greeted();
             byte[] mine = nonce();
-            link.out.write(GREETING);
-            link.out.write(mine);
-            link.out.flush();
+            // Before the check, so that the recipient can report a mismatch too.
+            link.greet(mine);
+            byte[] theirs = greeting.nonceIfSameVersion("the recipient's agent");
             link.check(proof(password, "recipient", server, theirs, mine));
             link.out.write(proof(password, "donor", server, theirs, mine));
             link.out.flush();
@@ -173,15 +172,41 @@ final class CopyLink implements AutoCloseable {
         }
     }
 
-    private byte[] greeted() throws IOException {
+    /** The other end's first message. */
+    private static final class Greeting {
+        private final int formatVersion;
+        private final byte[] nonce;
+
+        Greeting(int formatVersion, byte[] nonce) {
+            this.formatVersion = formatVersion;
+            this.nonce = nonce;
+        }
+
+        byte[] nonceIfSameVersion(String peer) throws IOException {
+            if (formatVersion != FormatVersion.CURRENT) {
+                throw new IOException(FormatVersion.peerMismatch(peer, formatVersion));
+            }
+            return nonce;
+        }
+    }
+
+    private void greet(byte[] nonce) throws IOException {
+        out.write(GREETING);
+        out.writeInt(FormatVersion.CURRENT);
+        out.write(nonce);
+        out.flush();
+    }
+
+    private Greeting greeted() throws IOException {
         byte[] greeting = new byte[GREETING.length];
         in.readFully(greeting);
         if (!Arrays.equals(greeting, GREETING)) {
             throw new IOException("the other end isn't an agent that makes copies (check copy-port and tls)");
         }
+        int formatVersion = in.readInt();
         byte[] nonce = new byte[NONCE_BYTES];
         in.readFully(nonce);
-        return nonce;
+        return new Greeting(formatVersion, nonce);
     }
 
     private void check(byte[] expected) throws IOException {

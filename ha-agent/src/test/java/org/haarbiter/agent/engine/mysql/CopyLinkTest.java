@@ -9,6 +9,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -27,6 +29,7 @@ import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.net.FreeEndpoint;
 import org.haarbiter.settings.Credentials;
+import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -98,6 +101,38 @@ class CopyLinkTest {
                     beside(() -> CopyLink.toRecipient(port.accept(), new Endpoint("127.0.0.1", 3307), "secret", null));
             assertThatThrownBy(() -> recipient(port, "secret").close()).isInstanceOf(IOException.class);
             assertThatThrownBy(() -> sent.get(10, TimeUnit.SECONDS)).isInstanceOf(ExecutionException.class);
+        }
+    }
+
+    @Test
+    void bothEndsReportAnotherFormatVersion() throws Exception {
+        int version = FormatVersion.CURRENT + 1;
+        byte[] greeting = ByteBuffer.allocate(42)
+                .put("HACOPY".getBytes(StandardCharsets.US_ASCII))
+                .putInt(version)
+                .array();
+        try (ServerSocket port = port()) {
+            Future<?> served = beside(() -> CopyLink.toRecipient(port.accept(), SERVER, "secret", null));
+            try (Socket recipient = new Socket(SERVER.host(), port.getLocalPort())) {
+                recipient.getOutputStream().write(greeting);
+                byte[] reply = recipient.getInputStream().readAllBytes();
+                assertThat(reply).hasSameSizeAs(greeting);
+                assertThat(ByteBuffer.wrap(reply).getInt(6)).isEqualTo(FormatVersion.CURRENT);
+            }
+            assertThatThrownBy(() -> served.get(10, TimeUnit.SECONDS))
+                    .hasMessageContaining(FormatVersion.peerMismatch("the recipient's agent", version));
+
+            Future<byte[]> received = beside(() -> {
+                try (Socket accepted = port.accept()) {
+                    accepted.getOutputStream().write(greeting);
+                    return accepted.getInputStream().readAllBytes();
+                }
+            });
+            assertThatThrownBy(() -> recipient(port, "secret").close())
+                    .hasMessage(FormatVersion.peerMismatch("the donor's agent", version));
+            assertThat(received.get(10, TimeUnit.SECONDS))
+                    .as("no proof follows the greeting")
+                    .hasSameSizeAs(greeting);
         }
     }
 
