@@ -84,11 +84,13 @@ const successor = ({action, values, plan}) => values.to || (action === 'switchov
 function act(one, reason) {
   const {action, about, values, epoch, lossAt} = one;
   const kind = ACTS[action];
-  return {
+  const fields = {
     // Without a typed name it mustn't become a failover, whatever has happened since the plan.
     action: action === 'promote' && !dangerous(one) ? 'switchover' : action,
     reason, by: me()?.name || 'console', group: about.group, member: about.member ?? successor(one), site: about.site && {name: about.site},
     onEpoch: kind.onEpoch ? epoch : 0, acceptDataLoss: lossAt > 0, ...kind.more?.(about, values)};
+  // The masters reject fields that this action doesn't have, so empty ones are left out.
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value));
 }
 
 /** @param {Open} one */
@@ -114,8 +116,6 @@ function verdict(one) {
   if (kind.unjudged) return {sentence: '', accepted: true};
   try {
     const asked = answer('/v1/plans', 1_000, {...act(one, '...'), ...kind.plan && {member: one.values.to}});
-    // A leader of the version before makes no such plans.
-    if (asked.status === 404) return {sentence: '', accepted: true};
     return asked.error ? {sentence: asked.error, accepted: false} : asked.data ?? {sentence: 'Asking …', accepted: false};
   } catch (error) {
     return {sentence: error.message, accepted: false};

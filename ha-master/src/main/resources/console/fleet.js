@@ -75,7 +75,7 @@ const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).m
 
 /** The groups that need a person, those with one cause together: a silent site, or the same sentence about other names. @param {any[]} groups */
 function causes(groups) {
-  const cause = group => group.silentSites?.length ? `site ${group.silentSites[0]}` : (group.problems[0] ?? '').replaceAll(group.name, '').replace(/[\d.]+/g, '');
+  const cause = group => group.silentSites.length ? `site ${group.silentSites[0]}` : (group.problems[0] ?? '').replaceAll(group.name, '').replace(/[\d.]+/g, '');
   const needy = groups.filter(group => ['down', 'degraded', 'not-adopted'].includes(group.state)).sort(byUrgency);
   return [...Map.groupBy(needy, group => `${group.state} ${cause(group)}`).values()].flatMap(alike => alike.length >= MANY ? [alike] : alike.map(group => [group]))
     .sort((a, b) => byUrgency(a[0], b[0]));
@@ -87,7 +87,7 @@ function needy(alike) {
   const mark = html`<span class="state ${first.state}">${stateOf(first.state).mark}</span>`;
   const finding = first.findings[0] ?? {text: stateOf(first.state).one};
   const more = first.findings.length > 1 ? html` <a class="soft" href=${pathOf(first)}>and ${first.findings.length - 1} more</a>` : nothing;
-  const [site] = first.silentSites ?? [];
+  const [site] = first.silentSites;
   if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(finding)}${more}</li>`;
   return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
     ${told({...finding, text: `${first.name}, for one: ${finding.text}`})}</li>`;

@@ -25,7 +25,7 @@ export function sitePlan(site, state) {
 }
 
 /** The groups of which no member in this site is heard. @param {string} site */
-const silent = site => picture().data?.groups.filter(group => group.silentSites?.includes(site)).length ?? 0;
+const silent = site => picture().data?.groups.filter(group => group.silentSites.includes(site)).length ?? 0;
 
 /** Every data centre. */
 export function sites() {
@@ -33,7 +33,7 @@ export function sites() {
   if (!status) return waiting(picture(), 'the sites');
   if (!status.sites.length) return html`<h1>No site is known yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
   const unwell = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
-  const ailing = site => status.groups.flatMap(group => group.unwellSites ?? []).filter(name => name === site.name).length;
+  const ailing = site => status.groups.flatMap(group => group.unwellSites).filter(name => name === site.name).length;
   const unheard = status.sites.filter(site => silent(site.name)).map(site => site.name);
   return html`<h1 class=${unheard.length ? 'degraded' : ''}>${dated()}${unheard.length ? `Members in ${unheard.join(' and ')} aren't heard` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} heard`}</h1>
     ${table('Sites', ['Site', '#Primaries', '#Members', '#Members unwell', '#Primaries with problems', '#Groups not heard there', 'State', 'Acts'], status.sites.map(site => [

@@ -15,8 +15,10 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.haarbiter.admin.Inline;
 import org.haarbiter.admin.RecordParts;
 import org.haarbiter.words.Printable;
@@ -26,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * Reads the records of the admin API from JSON: numbers, booleans, strings, records, lists and sorted maps. Jackson's own binding
  * could do that, but spends a third of hactl's start on dates, locales and other unused types. For one thread.
  *
- * <p>Unknown fields are skipped, since a master of a later version may send more. Fields that an earlier version doesn't send get
- * defaults: collections and strings are empty, numbers 0 and the rest null. Terminal control characters are removed from texts.
+ * <p>Unknown fields are skipped. A missing field is an error: a default could hide a problem that the master has. Terminal control
+ * characters are removed from texts.
  */
 final class RecordReader {
     private record Component(int place, Type type) {}
@@ -36,7 +38,7 @@ final class RecordReader {
      * The fields of a record's JSON.
      *
      * @param components by name, those of its {@link Inline} parts among them
-     * @param absent the value of each field that the JSON doesn't have
+     * @param absent the value of each field that is null in the JSON
      */
     private record Shape(Maker maker, Map<String, Component> components, List<@Nullable Object> absent) {}
 
@@ -137,8 +139,10 @@ final class RecordReader {
             shapes.put(type, shape);
         }
         List<@Nullable Object> values = new ArrayList<>(shape.absent());
+        Set<String> missing = new TreeSet<>(shape.components().keySet());
         while (parser.nextToken() != JsonToken.END_OBJECT) {
             Component component = shape.components().get(parser.currentName());
+            missing.remove(parser.currentName());
             parser.nextToken();
             if (component == null) {
                 parser.skipChildren();
@@ -148,6 +152,9 @@ final class RecordReader {
             if (value != null || component.type() == String.class) {
                 values.set(component.place(), value);
             }
+        }
+        if (!missing.isEmpty()) {
+            throw new JsonParseException(parser, type.getSimpleName() + " lacks the fields " + missing);
         }
         try {
             return shape.maker().make(values.iterator());

@@ -1,5 +1,8 @@
 package org.haarbiter.cli;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.HttpServer;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -7,11 +10,19 @@ import java.io.OutputStream;
 import java.io.PrintWriter;
 import java.io.Reader;
 import java.io.Writer;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import org.haarbiter.admin.GroupView;
+import org.haarbiter.admin.Inline;
+import org.haarbiter.admin.LogView;
+import org.haarbiter.admin.RecordParts;
+import org.haarbiter.admin.StatusView;
+import org.haarbiter.admin.WhyView;
 
 /**
  * Runs read-only commands against a built-in answer, and prints nothing. {@code archive-classes.sh} has the JVM record the classes
@@ -42,9 +53,12 @@ final class RehearsalMain {
 
     /** Ends with the exit code of the first command that fails. */
     public static void main(String[] arguments) throws IOException {
-        byte[] answer = ANSWER.getBytes(StandardCharsets.UTF_8);
+        ObjectMapper json = new ObjectMapper();
         HttpServer master = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         master.createContext("/", exchange -> {
+            JsonNode view = json.readTree(ANSWER);
+            complete(view, viewAt(exchange.getRequestURI().getPath()));
+            byte[] answer = json.writeValueAsBytes(view);
             exchange.sendResponseHeaders(200, answer.length);
             try (OutputStream out = exchange.getResponseBody()) {
                 out.write(answer);
@@ -67,5 +81,33 @@ final class RehearsalMain {
             }
         }
         master.stop(0);
+    }
+
+    private static Class<?> viewAt(String path) {
+        return switch (path) {
+            case "/v1/status" -> StatusView.class;
+            case "/v1/groups/g" -> GroupView.class;
+            case "/v1/groups/g/why" -> WhyView.class;
+            case "/v1/log" -> LogView.class;
+            default -> throw new IllegalArgumentException("the built-in answer has no view for " + path);
+        };
+    }
+
+    /** Adds an empty value for each field that the built-in answer leaves out. */
+    private static void complete(JsonNode node, Type type) {
+        if (type instanceof ParameterizedType collection) {
+            Type[] arguments = collection.getActualTypeArguments();
+            node.forEach(element -> complete(element, arguments[arguments.length - 1]));
+        } else if (node instanceof ObjectNode object && type instanceof Class<?> view && view.isRecord()) {
+            for (RecordComponent component : view.getRecordComponents()) {
+                if (Inline.class.isAssignableFrom(component.getType())) {
+                    complete(object, component.getType());
+                } else if (object.has(component.getName())) {
+                    complete(object.get(component.getName()), component.getGenericType());
+                } else {
+                    object.putPOJO(component.getName(), RecordParts.absent(component.getType()));
+                }
+            }
+        }
     }
 }

@@ -53,20 +53,20 @@ class RecordReaderTest {
 
     @Test
     void whatAMasterSaysCommandsNoTerminal() throws IOException {
-        ErrorView error = reader.read("{\"sentence\": \"\\u001b[2J\\u009b1mall is\\nwell\"}", ErrorView.class);
+        ErrorView error = reader.read(
+                "{\"error\": \"fault\", \"leader\": null, \"sentence\": \"\\u001b[2J\\u009b1mall is\\nwell\"}",
+                ErrorView.class);
         assertThat(error.sentence()).isEqualTo("?[2J?1mall is\nwell");
     }
 
     @Test
-    void aMasterOfAnotherVersionMaySayMoreOrLess() throws IOException {
-        StatusView status = reader.read(
-                "{\"cluster\": \"c\", \"later\": {\"than\": [1, {\"this\": 2}]}, \"term\": null, \"masters\": null}",
-                StatusView.class);
-        assertThat(status.cluster()).isEqualTo("c");
-        assertThat(status.leader()).isEmpty();
-        assertThat(status.term()).isZero();
-        assertThat(status.masters()).isEmpty();
-        assertThat(status.pause()).isNull();
+    void unknownFieldsAreSkippedAndMissingOnesAreErrors() throws IOException {
+        String json = "{\"error\": \"fault\", \"extra\": {\"a\": [1, {\"b\": 2}]}, \"sentence\": \"s\"";
+        assertThat(reader.read(json + ", \"leader\": null}", ErrorView.class))
+                .isEqualTo(new ErrorView("fault", "s", null));
+        assertThatThrownBy(() -> reader.read(json + "}", ErrorView.class))
+                .isInstanceOf(IOException.class)
+                .hasMessageContaining("ErrorView lacks the fields [leader]");
     }
 
     @Test

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes acts as JSON. The object has the components of an {@link Act}, and the act's word as {@code action}. The word is
- * the record's name in lower case with hyphens. A field that is null, false, 0 or an empty text may be left out. Such a field is
- * also accepted if the act doesn't know it. Stateless.
+ * the record's name in lower case with hyphens. A field that is null, false, 0 or an empty text may be left out. An unknown
+ * field is an error. Stateless.
  */
 public final class Acts {
     /** The field with the act's word. */
@@ -64,7 +64,7 @@ public final class Acts {
         }
     }
 
-    /** The JSON of an act, in a form that masters of earlier versions read too: masters refuse fields that they don't know. */
+    /** The JSON of an act, without the fields that may be left out. */
     public static ObjectNode write(Act act) {
         ObjectMapper mapper = new ObjectMapper().setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
         ObjectNode written = mapper.createObjectNode().put(ACTION, word(act));
@@ -149,7 +149,7 @@ public final class Acts {
         List<String> names =
                 Arrays.stream(components).map(RecordComponent::getName).toList();
         for (Map.Entry<String, JsonNode> field : json.properties()) {
-            if (!names.contains(field.getKey()) && !saysNothing(field.getValue())) {
+            if (!names.contains(field.getKey())) {
                 throw new IllegalArgumentException(path + "unknown field '" + shown(field.getKey()) + "' (" + word
                         + " has " + String.join(", ", names) + ")");
             }

@@ -34,12 +34,11 @@ class ActsTest {
         assertThat(Acts.read(Acts.write(records))).isEqualTo(records);
     }
 
-    /** As hactl of December 2026 wrote every act: with all that any act knows. */
     @Test
-    void whatSaysNothingMayBeSaidOfAnyAct() throws JsonProcessingException {
-        assertThat(Acts.read(json("{'action':'fence','group':'shop','member':'b','acceptDataLoss':false,'donor':'',"
-                        + "'by':'me','reason':'work','forMillis':0,'onEpoch':0,'atWallMillis':0}")))
-                .isEqualTo(new Act.Fence("shop", "b", 0, "me", "work"));
+    void anUnknownFieldIsRejectedEvenIfItIsEmpty() throws JsonProcessingException {
+        refuses(
+                "{'action':'fence','group':'shop','member':'b','acceptDataLoss':false,'by':'me','reason':'work'}",
+                "unknown field 'acceptDataLoss'");
     }
 
     @Test
