@@ -56,8 +56,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              second, and loses a site with the leader. Prints the outages; ends with 1 after a needless switch or two leases at once.
              With --sentinel, Redis Sentinel keeps so many groups of real Redis servers instead, and gets the kills
   growth     measures one master with fleets of several sizes, and prints a table
-             FLEET OPTIONs: --profile fast|normal|wide; --heartbeat-millis N where this machine can't send the profile's;
-             --build CHECKOUT for the masters of another build
+             FLEET OPTIONs: --profile fast|normal|wide; --heartbeat-millis N where this machine can't send the profile's
   dns        puts dnsperf on the embedded DNS server, BIND, Knot and PowerDNS in turn, each with the same zone (default 4,000 names),
              and prints queries a second, processor time a query, and latency at a fixed rate. With --conformance it sends proper,
              improper and random packets instead, lets a real BIND and a real Knot copy the zone, prints PASS or FAIL a line, and

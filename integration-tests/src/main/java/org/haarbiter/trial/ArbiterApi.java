@@ -1,9 +1,6 @@
 package org.haarbiter.trial;
 
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -52,10 +49,7 @@ public final class ArbiterApi {
     private final List<Endpoint> masters;
     private final Host host;
 
-    /** A master of an earlier build, as in a test of upgrades, lacks the newer lists. */
-    private final ObjectMapper json = JsonMapper.builder()
-            .withConfigOverride(List.class, list -> list.setSetterInfo(JsonSetter.Value.forValueNulls(Nulls.AS_EMPTY)))
-            .build();
+    private final ObjectMapper json = new ObjectMapper();
 
     private @Nullable IOException lastSilence;
 

@@ -175,13 +175,11 @@ public final class FleetBench implements Callable<Integer> {
             used[i] += ProcessFigures.processorSeconds(fleet.master(i + 1).pid());
             heartbeats[i] += fleet.metric(i + 1, HEARTBEATS);
         }
-        // An earlier build doesn't count them.
-        double sent = 1_000.0 * seconds * groups * PretendedFleet.MEMBERS / fleet.timing.heartbeatMillis();
         Map<String, Object> values = new LinkedHashMap<>();
         for (int i = 0; i < masters; i++) {
             long pid = fleet.master(i + 1).pid();
             double percent = 100 * used[i] / seconds;
-            double micros = 1e6 * used[i] / (Double.isNaN(heartbeats[i]) ? sent : heartbeats[i]);
+            double micros = 1e6 * used[i] / heartbeats[i];
             long resident = ProcessFigures.residentMegabytes(pid);
             long most = ProcessFigures.mostResidentMegabytes(pid);
             long heap = heapMegabytes(pid);

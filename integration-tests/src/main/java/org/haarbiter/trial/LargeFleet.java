@@ -29,7 +29,6 @@ import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.settings.SettingsReader;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.words.Endpoint;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** Real masters with their own DNS, and a {@link PretendedFleet} on real links. For one thread. */
@@ -55,13 +54,6 @@ final class LargeFleet implements AutoCloseable {
                 description =
                         "instead of the profile's, where this machine can't send so many heartbeats; silence and lease grow to fit")
         int heartbeatMillis;
-
-        @Option(
-                names = "--build",
-                paramLabel = "CHECKOUT",
-                description = "the masters are those of another checkout, which must be built")
-        @Nullable
-        Path build;
 
         private String settings() {
             Timing usual = profile.timing();
@@ -105,8 +97,7 @@ final class LargeFleet implements AutoCloseable {
         this.api = new ArbiterApi(masters.at(LoopbackMasters.ADMIN), Host.here());
         this.members = new PretendedFleet(groups, masters.at(LoopbackMasters.AGENTS), timing);
         for (int number = 1; number <= masterCount; number++) {
-            processes.put(
-                    number, masters.start(number, settings, options.build == null ? Arena.home() : options.build));
+            processes.put(number, masters.start(number, settings));
         }
         await("a master leads", () -> api.status() != null);
     }
@@ -163,7 +154,7 @@ final class LargeFleet implements AutoCloseable {
         return LoopbackMasters.host(number) + ":" + LoopbackMasters.RAFT;
     }
 
-    /** Starts a master of this build. One that runs is stopped in good order first. */
+    /** Starts a master. One that runs is stopped in good order first. */
     void startAnew(int number, String more) throws IOException {
         stop(number);
         processes.put(number, masters.start(number, settings + more));

@@ -47,13 +47,12 @@ final class LoopbackMasters implements AutoCloseable {
                 .toList();
     }
 
-    /** @param more further lines of its settings */
+    /**
+     * Starts a master. A number beyond the count is that of a master that is to be added.
+     *
+     * @param more further lines of its settings
+     */
     ServerProcess start(int number, String more) throws IOException {
-        return start(number, more, Arena.home());
-    }
-
-    /** Starts a master of the build in a checkout. A number beyond the count is that of a master that is to be added. */
-    ServerProcess start(int number, String more, Path checkout) throws IOException {
         Path directory = Files.createDirectories(work.resolve("m" + number));
         StringBuilder settings = new StringBuilder("cluster-id: " + CLUSTER + "\nname: m" + number + "\nmasters:\n");
         for (int i = 1; i <= Math.max(count, number); i++) {
@@ -83,12 +82,7 @@ final class LoopbackMasters implements AutoCloseable {
                 "m" + number,
                 Host.here(),
                 // At their usual priority they would starve the members, and everything else on a small machine.
-                List.of(
-                        "env",
-                        "HA_ARBITER_NICENESS=0",
-                        checkout.resolve("scripts/ha-master").toString(),
-                        "--config",
-                        file.toString()),
+                List.of("env", "HA_ARBITER_NICENESS=0", Arena.launcher("ha-master"), "--config", file.toString()),
                 directory.resolve("log"));
         processes.add(process);
         process.start();

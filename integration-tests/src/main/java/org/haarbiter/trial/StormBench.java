@@ -44,7 +44,7 @@ public final class StormBench implements Callable<Integer> {
         KILLS,
         /** A further master joins. */
         JOIN,
-        /** The masters are replaced one after the other by this build's, and then the agents restart. */
+        /** The masters restart one after the other, and then the agents, as in a rolling upgrade. */
         UPGRADE
     }
 

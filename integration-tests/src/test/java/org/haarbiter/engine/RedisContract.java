@@ -439,7 +439,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                         "note: notify-keyspace-events is AKE, and on one '': CONFIG SET notify-keyspace-events '',"
                                 + " also in the configuration file");
 
-        // An agent of before may not read accounts: nothing else is wrong then.
+        // An agent without the right may not read accounts: nothing else is wrong then.
         seats.remove(1).close();
         try (Jedis root = server.connect(Account.ROOT)) {
             root.aclSetUser(Account.AGENT.user(), "-acl|list");

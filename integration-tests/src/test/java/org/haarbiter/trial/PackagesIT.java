@@ -28,9 +28,6 @@ class PackagesIT {
     private static final int MEMBERS = 3;
     private static final int WRITES = 200;
 
-    /** A directory with an older build's {@code usr/sbin/ha-master} and {@code ha-agent}; without it the checkout's are the older ones. */
-    private static final String OLDER = "upgrade.from";
-
     @Test
     void thePackagesHoldWhatTheyShouldAndNothingThatOthersMayWrite(@TempDir Path work) throws Exception {
         for (Path deb : PackageRoot.debs()) {
@@ -111,15 +108,6 @@ class PackagesIT {
             try (load) {
                 // An agent that opened its server less than a lease ago would fence it before it stops.
                 load.awaitAcknowledged(WRITES * (ArenaPlan.PATIENT_LEASE_MILLIS / 1_000 + 2), LIMIT);
-                String older = System.getProperty(OLDER, "");
-                if (!older.isEmpty()) {
-                    restart(
-                            arena,
-                            load,
-                            Path.of(older),
-                            arena.masterNames(),
-                            arena.group().servers());
-                }
                 root.install(debs);
                 assertThat(root.at("etc/passwd")).content().contains("ha-arbiter:");
                 assertThat(root.at("etc/systemd/system/multi-user.target.wants/ha-master.service"))
