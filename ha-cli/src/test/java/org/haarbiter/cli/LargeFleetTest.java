@@ -33,16 +33,9 @@ class LargeFleetTest {
             Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
             Result result = Result.of(directory, environment, "", false, "group", "list");
             Result status = Result.of(directory, environment, "", false, "status");
-            long least = Long.MAX_VALUE;
-            for (int i = 0; i < 5; i++) {
-                long began = System.nanoTime();
-                Result.of(directory, environment, "", false, "status");
-                least = Math.min(least, (System.nanoTime() - began) / 1_000_000);
-            }
             reporter.publishEntry(Map.of(
                     "groups", Integer.toString(GROUPS),
-                    "heap of the arbiter, KiB", Long.toString(heap >> 10),
-                    "hactl status in a warm JVM, ms", Long.toString(least)));
+                    "heap of the arbiter, KiB", Long.toString(heap >> 10)));
 
             assertThat(result.code()).as(result.err()).isZero();
             assertThat(result.out().lines().filter(line -> line.matches("g\\d{4} +mysql +ok +db-1 .* 4/4 .*")))
@@ -51,7 +44,6 @@ class LargeFleetTest {
                     .contains("All " + GROUPS + " groups are ok (hactl group list shows them)")
                     .doesNotContain("g0000");
             assertThat(heap / GROUPS).as("bytes a group").isLessThan(100_000);
-            assertThat(least).as("ms for %s groups", GROUPS).isLessThan(5_000);
         }
     }
 

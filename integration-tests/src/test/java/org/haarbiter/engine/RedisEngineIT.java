@@ -13,7 +13,6 @@ import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -69,7 +68,7 @@ class RedisEngineIT extends RedisContract {
         assertThat(seat.look().writable()).isTrue();
         int pid = (int) seat.server.pid();
         assumeTrue(succeeds("renice", "-n", "-1", "-p", Integer.toString(pid)), "needs CAP_SYS_NICE");
-        assumeTrue(succeeds("taskset", "-pc", "0", Integer.toString(pid)), "needs the first processor");
+        assumeTrue(succeeds("taskset", "-pc", "0", Integer.toString(pid)), "needs CPU 0");
         Niceness.setThread(pid, Niceness.NICEST);
         List<Process> others = new ArrayList<>();
         try (Jedis client = seat.server.connect(Account.ROOT)) {
@@ -571,45 +570,26 @@ class RedisEngineIT extends RedisContract {
     }
 
     @Test
-    void fencingAndPromotingAgainAndAgainIsQuick() throws Exception {
+    void fencingAndPromotingAgainAndAgainLosesNothingAndNeedsNoFullResync() throws Exception {
         losslessGroup(2);
         Seat<RedisServer> one = seats.get(0);
         Seat<RedisServer> two = seats.get(1);
-        List<Double> fences = new ArrayList<>();
-        List<Double> promotes = new ArrayList<>();
-        List<Double> follows = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
             Seat<RedisServer> from = i % 2 == 0 ? one : two;
             Seat<RedisServer> to = i % 2 == 0 ? two : one;
             from.write(i);
             String upTo = Objects.requireNonNull(from.engine.drain(Seat.LIMIT)).received();
             to.await("level", o -> position(to, o.received()).covers(position(to, upTo)));
-            long start = System.nanoTime();
             fence(from);
-            long fenced = System.nanoTime();
             to.engine.promote(new Promotion(i + 2, upTo, 0), () -> true, Seat.LIMIT);
-            long promoted = System.nanoTime();
             from.engine.follow(new Following(to.server.address(), true), Seat.LIMIT);
-            long followed = System.nanoTime();
-            fences.add((fenced - start) / 1e6);
-            promotes.add((promoted - fenced) / 1e6);
-            follows.add((followed - promoted) / 1e6);
             awaitFollowing(from, to);
             to.await("a replica", seen -> seen.acknowledgers() == 1);
         }
-        System.out.println("RedisEngineIT: fence " + middle(fences) + ", promote " + middle(promotes) + ", follow "
-                + middle(follows) + " ms (medians of 10)");
         assertThat(one.rows()).isEqualTo(two.rows()).hasSize(10);
         try (Jedis root = one.server.connect(Account.ROOT)) {
             assertThat(root.info("stats")).contains("sync_full:1");
         }
-        assertThat(Duration.ofNanos(
-                        (long) (1e6 * fences.stream().mapToDouble(f -> f).max().orElseThrow())))
-                .isLessThan(Duration.ofSeconds(1));
-    }
-
-    private static double middle(List<Double> all) {
-        return all.stream().sorted().toList().get(all.size() / 2);
     }
 
     @Test

@@ -3,12 +3,13 @@ package org.haarbiter.dns.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -147,25 +148,26 @@ class ZoneSnapshotTest {
     }
 
     @Test
-    void oneChangeOfManyNamesIsCheap() {
+    void oneChangeOfManyNamesEncodesOnlyThatName() {
         ZoneContents.Builder builder = ZoneContents.of(Played.ZONE, 1, Played.AUTHORITY, List.of("ns1"));
         for (int i = 0; i < 4_000; i++) {
             builder.put("g" + i + "-rw", Played.a(1, "10.0." + i / 250 + "." + i % 250));
         }
         ZoneContents contents = builder.build();
-        ZoneSnapshot snapshot = ZoneSnapshot.of(contents, NONE, null);
-        List<Long> nanos = new ArrayList<>();
-        for (int i = 0; i < 300; i++) {
-            long began = System.nanoTime();
-            contents = contents.next(2 + i)
-                    .put("g" + i + "-rw", Played.a(1, "10.99.0.1"))
-                    .build();
-            snapshot = ZoneSnapshot.of(contents, NONE, snapshot);
-            nanos.add(System.nanoTime() - began);
-        }
-        nanos.sort(null);
-        assertThat(snapshot.contents.serial()).isEqualTo(301);
-        // Far above what it takes, 0.3 ms, since other tests share the processors.
-        assertThat(nanos.get(150) / 1_000_000.0).as("median in ms").isLessThan(5);
+        ZoneSnapshot before = ZoneSnapshot.of(contents, NONE, null);
+
+        ZoneSnapshot after = ZoneSnapshot.of(
+                contents.next(2).put("g7-rw", Played.a(1, "10.99.0.1")).build(), NONE, before);
+
+        assertThat(after.contents.serial()).isEqualTo(2);
+        assertThat(IntStream.range(0, 4_000)
+                        .filter(i -> encoded(after, "g" + i + "-rw") != encoded(before, "g" + i + "-rw")))
+                .containsExactly(7);
+    }
+
+    private static EncodedSet encoded(ZoneSnapshot snapshot, String name) {
+        byte[] wire = WireName.of(WireName.absolute(name, snapshot.contents.origin()));
+        Node node = Objects.requireNonNull(snapshot.find(wire, 0, wire.length, WireName.hash(wire)));
+        return Objects.requireNonNull(node.first);
     }
 }

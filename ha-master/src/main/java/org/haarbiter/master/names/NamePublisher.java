@@ -16,6 +16,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntToLongFunction;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.ServerReading;
@@ -134,6 +135,7 @@ public final class NamePublisher implements AutoCloseable {
     private final DnsProvider provider;
     private final Duration limit;
     private final Listener listener;
+    private final IntToLongFunction retryMillis;
     private final ExecutorService workers;
     private final ScheduledExecutorService timer;
     private final ExecutorService checker;
@@ -158,6 +160,13 @@ public final class NamePublisher implements AutoCloseable {
      * @param verifyMillis how often names that are served are read back again
      */
     public NamePublisher(DnsProvider provider, Duration limit, long verifyMillis, Listener listener) {
+        this(provider, limit, verifyMillis, listener, NamePublisher::backoffMillis);
+    }
+
+    /** For tests: {@code retryMillis} maps the number of consecutive failures, at least 1, to the delay before the next attempt. */
+    NamePublisher(
+            DnsProvider provider, Duration limit, long verifyMillis, Listener listener, IntToLongFunction retryMillis) {
+        this.retryMillis = retryMillis;
         this.provider = provider;
         this.limit = limit;
         this.listener = listener;
@@ -165,6 +174,10 @@ public final class NamePublisher implements AutoCloseable {
         this.timer = Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "names-timer"));
         this.checker = Executors.newSingleThreadExecutor(task -> daemon(task, "names-checker"));
         timer.scheduleWithFixedDelay(this::verifyAll, verifyMillis, verifyMillis, TimeUnit.MILLISECONDS);
+    }
+
+    private static long backoffMillis(int failures) {
+        return Math.min(LAST_RETRY_MILLIS, FIRST_RETRY_MILLIS << Math.min(10, failures - 1));
     }
 
     private static Thread daemon(Runnable task, String name) {
@@ -490,7 +503,7 @@ public final class NamePublisher implements AutoCloseable {
                     work.failures = 0;
                 } else if (goesOn) {
                     work.failures++;
-                    wait(work, Math.min(LAST_RETRY_MILLIS, FIRST_RETRY_MILLIS << Math.min(10, work.failures - 1)));
+                    wait(work, retryMillis.applyAsLong(work.failures));
                 }
             }
         }

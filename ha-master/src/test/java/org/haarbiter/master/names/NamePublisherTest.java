@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -159,14 +160,17 @@ class NamePublisherTest {
         held.updates.release(1_000);
         held.reads.release(1_000);
         held.dns.behave(Manner.REFUSES);
-        try (NamePublisher refused = new NamePublisher(held, Duration.ofSeconds(1), 60_000, status -> {})) {
+        long hour = Duration.ofHours(1).toMillis();
+        AtomicBoolean backsOff = new AtomicBoolean();
+        try (NamePublisher refused = new NamePublisher(held, Duration.ofSeconds(1), hour, status -> {}, failures -> {
+            backsOff.set(true);
+            return hour;
+        })) {
             refused.want(wanted("orders", 1, "10.0.0.1"));
-            await("refused for the eighth time: the ninth is 2 s away", () -> held.updated.size() == 8);
-            long began = System.nanoTime();
+            await("the retry is an hour away", backsOff::get);
             held.dns.behave(Manner.ANSWERS);
             refused.want(wanted("orders", 2, "10.0.0.2"));
             await("updated", () -> held.dns.addresses("rw.orders").equals(List.of("10.0.0.2")));
-            assertThat(System.nanoTime() - began).isLessThan(TimeUnit.MILLISECONDS.toNanos(1_900));
         }
     }
 
