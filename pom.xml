@@ -25,6 +25,8 @@
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <!-- Tests on real servers (*IT): scripts/test.sh brings the servers and runs them. -->
     <skipITs>true</skipITs>
+    <!-- The JUnit tag expression that selects among them; scripts/test.sh narrows it for the gate. -->
+    <it.groups>servers</it.groups>
     <!-- Of Error Prone's checks only NullAway: the others take three times as long as the compiler. The profile 'thorough' has all. -->
     <errorprone.checks>-XepDisableAllChecks</errorprone.checks>
     <seeds>200</seeds>
@@ -242,6 +244,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId><version>3.5.4</version>
           <configuration>
+            <groups>${it.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
           </configuration>
         </plugin>
@@ -393,7 +396,7 @@
 
   <profiles>
     <profile>
-      <!-- As CI checks: scripts/test.sh uses it. -->
+      <!-- The full tier of scripts/test.sh uses it. -->
       <id>thorough</id>
       <properties>
         <errorprone.checks>-Xep:NonApiType:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.checks>

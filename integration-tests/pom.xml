@@ -55,7 +55,6 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <!-- *IT starts real servers: scripts/install-servers.sh brings them, -DskipITs=false runs these tests. -->
-          <groups>servers</groups>
           <!-- scripts/test.sh runs two classes at once, where it may: see src/test/apart/bin/java. -->
           <forkCount>${it.forks}</forkCount>
           <jvm>${it.java}</jvm>
@@ -70,7 +69,7 @@
 
   <profiles>
     <profile>
-      <!-- Tests of single servers mostly wait: three at once, after the others. With -Dit.test there is one run, as plugins do it. -->
+      <!-- Tests of single servers mostly wait: three classes at once, after the others, the longest first (@Order). With -Dit.test there is one run, as plugins do it. -->
       <id>engines-at-once</id>
       <activation><property><name>!it.test</name></property></activation>
       <build>
@@ -95,6 +94,7 @@
                       junit.jupiter.execution.parallel.mode.classes.default = concurrent
                       junit.jupiter.execution.parallel.config.strategy = fixed
                       junit.jupiter.execution.parallel.config.fixed.parallelism = 3
+                      junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$OrderAnnotation
                     </configurationParameters>
                   </properties>
                 </configuration>

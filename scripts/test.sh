@@ -1,36 +1,85 @@
 #!/usr/bin/env bash
-# Runs every test: unit tests, scenarios, simulation, and the tests on real servers, which it installs. Up to an hour
-# on two cores. Can be run again; what it starts, it stops.
+# Runs the gate, or with --full every test; docs/development.md describes the tiers. Installs the servers that the tier
+# needs, stops whatever it starts, and can be run again.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 
-case "${1:-}" in
-  "") ;;
-  -h | --help)
-    echo "usage: scripts/test.sh   installs MySQL, MariaDB, Redis, Valkey, Elasticsearch, BIND, Knot, PowerDNS, HAProxy, Prometheus, Chromium, systemd-nspawn and clients of Redis Sentinel where they are missing, then runs every test"
-    exit 0
-    ;;
-  *) die "unknown option $1 (scripts/test.sh takes none)" ;;
-esac
+usage() {
+  cat <<'EOF'
+usage: scripts/test.sh [--full]
+
+  (no option)  The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers
+               the engine contract and a failover of MySQL, MariaDB, Redis and Elasticsearch.
+               Installs these servers, BIND, Knot and Prometheus if they are missing.
+  --full       Every test, about 45 minutes: also Error Prone, 2,000 seeds, mutants, packages and the browser.
+               Also installs Valkey, the newest Redis, RocketMQ, PowerDNS, HAProxy, Chromium, systemd-nspawn and Sentinel clients.
+
+Tests that partition the network or mount a file system need root. For other users they are listed as skipped.
+Maven's complete output goes to target/test.log. The exit code is 0 if no test failed and every skip was expected.
+EOF
+}
+
+tier=gate
+for option in "$@"; do
+  case $option in
+    --full) tier=full ;;
+    -h | --help)
+      usage
+      exit 0
+      ;;
+    *) die "unknown option '$option' (expected --full, --help or no option)" ;;
+  esac
+done
+
+# Reads Maven's output and prints one line for each test class that has finished.
+progress() {
+  local line result
+  local finished='Tests run: ([0-9]+), Failures: ([0-9]+), Errors: ([0-9]+), Skipped: ([0-9]+), Time elapsed: ([0-9.]+) s.* -- in .*\.([^.]+)$'
+  { grep --line-buffered --text -F 'Tests run: ' || true; } | while IFS= read -r line; do
+    [[ $line =~ $finished ]] || continue
+    result=ok
+    [ $((BASH_REMATCH[2] + BASH_REMATCH[3])) -eq 0 ] || result=FAILED
+    LC_ALL=C printf '%02d:%02d  %-6s %6.1f s  %s (%d run, %d skipped)\n' $((SECONDS / 60)) $((SECONDS % 60)) "$result" \
+      "${BASH_REMATCH[5]}" "${BASH_REMATCH[6]}" $((BASH_REMATCH[1] - BASH_REMATCH[4])) "${BASH_REMATCH[4]}"
+  done
+}
 
 need_build_tools
-say "bringing the real servers"
-"$home/scripts/install-servers.sh"
-say "running every test (evidence of failures: */target/surefire-reports, */target/failsafe-reports)"
 cd "$home"
-forget_libraries
-# package comes before the tests on real servers: they start the built masters and agents, and install the packages.
-at_once=()
+say "installing the servers that are missing"
+if [ "$tier" = full ]; then
+  scripts/install-servers.sh
+  options=(-Ppackages,thorough)
+  # Maven would not recompile classes that are up to date, so Error Prone would not see them.
+  rm -rf ./*/target/classes ./*/target/test-classes
+else
+  scripts/install-servers.sh mysql mariadb redis elasticsearch bind knot prometheus
+  options=('-Dit.groups=gate & !full-only')
+fi
 if [ "$(nproc)" -ge 4 ] && [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
   # Tests on real servers mostly wait: two classes at once, each in a network of its own. On two cores they delay each other so much that healthy servers look dead.
-  at_once=(-Dit.forks=2 "-Dit.java=$home/integration-tests/src/test/apart/bin/java")
+  options+=(-Dit.forks=2 "-Dit.java=$home/integration-tests/src/test/apart/bin/java")
 fi
-mvn -B -ntp -Ppackages,thorough -DskipITs=false "${at_once[@]}" verify || die "tests failed: the first [ERROR] lines above name them"
-say "looking for passwords in what the tests have written"
-run_java org.haarbiter.trial.Secrets "$home"/*/target/*-reports || die "a password stands in the reports of the tests"
-if command -v docker >/dev/null && docker info >/dev/null 2>&1; then
-  say "a Docker engine is here, but no test needs one: real servers run as processes"
-else
-  say "no Docker engine here: no test needs one, real servers run as processes"
+
+# Reports of an earlier run must not count. The stamp goes with the libraries, or demo.sh would trust a build that stopped halfway.
+rm -rf ./*/target/surefire-reports ./*/target/failsafe-reports target/.built
+forget_libraries
+mkdir -p target
+log=target/test.log
+errors=()
+SECONDS=0
+say "building and running the $tier tier; Maven's output goes to $log"
+# Maven goes on after a failed test, and the report decides the exit code.
+if ! mvn -B -ntp --fail-at-end -Dstyle.color=never -DskipITs=false -Dmaven.test.failure.ignore=true "${options[@]}" verify </dev/null 2>&1 |
+  tee "$log" | progress; then
+  say "the build failed:"
+  grep --text -m 1 -A 40 'BUILD FAILURE' "$log" || tail -n 40 "$log"
+  errors+=("The build failed, so some tests may not have run: see $log.")
 fi
-say "all tests passed"
+# The scanner is missing only if the build failed.
+if [ -d integration-tests/target/lib ]; then
+  say "searching the test reports for passwords"
+  run_java org.haarbiter.trial.Secrets "$home"/*/target/*-reports || errors+=("The search for passwords in the test reports failed: see above.")
+fi
+say "the $tier tier took $((SECONDS / 60)) min $((SECONDS % 60)) s"
+exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/src/main/java/org/haarbiter/report/TestReport.java "$home" "$log" "${errors[@]}"

@@ -29,6 +29,7 @@ import org.haarbiter.agent.engine.mysql.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.ReplicationTls;
 import org.haarbiter.lab.Account;
 import org.haarbiter.lab.MariadbServer;
+import org.haarbiter.lab.Privileges;
 import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.SqlServer;
@@ -36,10 +37,12 @@ import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.ServerState;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("servers")
+@Order(2)
 class MariadbEngineIT extends SqlContract {
     private static final int NOBODY = 65_534;
 
@@ -183,13 +186,15 @@ class MariadbEngineIT extends SqlContract {
         Seat<SqlServer> replica = seats.get(1);
         // As on a crowded host: a thread that is woken has to wait for its turn.
         String pid = Long.toString(primary.server.pid());
-        assumeTrue(succeeds("taskset", "-apc", "0", pid), "needs the first processor");
+        assumeTrue(succeeds("taskset", "-apc", "0", pid), "needs CPU 0");
         assertThat(succeeds("chrt", "-abp", "0", pid)).isTrue();
         String stuck = "SELECT COUNT(*) FROM information_schema.PROCESSLIST"
                 + " WHERE STATE='Waiting to finalize termination' AND TIME_MS > 1500";
         long end = System.nanoTime() + Seat.LIMIT.toNanos();
         while (primary.server.askRoot(stuck).equals("0")) {
-            assumeTrue(System.nanoTime() < end, "this server doesn't lose that race");
+            assumeTrue(
+                    System.nanoTime() < end,
+                    "needs a race in the server, which did not occur within " + Seat.LIMIT.toSeconds() + " s");
             replica.server.asRoot(
                     "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE");
         }
@@ -411,7 +416,7 @@ class MariadbEngineIT extends SqlContract {
 
     @Test
     void anAgentOfRootsRebuildsInTheNameOfTheServersUser() throws Exception {
-        assumeTrue("root".equals(System.getProperty("user.name")), "needs root, to have two users");
+        Privileges.assumeRoot("have two users");
         partedGroup();
         Seat<SqlServer> old = seats.get(0);
         Path data = old.server.dataDir();

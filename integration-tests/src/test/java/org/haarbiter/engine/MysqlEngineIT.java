@@ -20,10 +20,12 @@ import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.words.Endpoint;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("servers")
+@Order(1)
 class MysqlEngineIT extends SqlContract {
 
     @Override

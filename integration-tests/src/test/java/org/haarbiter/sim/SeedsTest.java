@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Test;
 
 /** Two thousand histories full of faults in every build; a failure prints the seed and the command that repeats it. */
 class SeedsTest {
-    /** The profile {@code thorough}, which CI uses, asks for 2,000. */
+    /** The profile {@code thorough}, which the full test tier uses, asks for 2,000. */
     private static final int SEEDS = Integer.getInteger("seeds", 200);
 
     @Test

@@ -137,7 +137,7 @@ class ConsoleIT {
     void thePageGoesOnWithAnotherMasterOfTheSameName() throws IOException {
         assumeTrue(
                 NetworkInterface.getByInetAddress(InetAddress.getAllByName("::1")[0]) != null,
-                "this machine has no IPv6 on loopback");
+                "needs IPv6 on loopback");
         Path work = Arena.newWorkDirectory("ha-arbiter-console-");
         System.out.println("evidence is kept in " + work + " if this fails");
         try (LoopbackMasters masters = new LoopbackMasters(work, 3);

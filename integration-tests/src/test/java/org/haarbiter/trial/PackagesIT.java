@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.admin.StatusView;
+import org.haarbiter.lab.Privileges;
 import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.lab.WriteHistory;
@@ -86,6 +87,7 @@ class PackagesIT {
 
     @Test
     void anUpgradeOneNodeAfterTheOtherIsNoSwitchAndFailsNoWrite() throws Exception {
+        Privileges.assumeRoot("install packages with dpkg");
         Path work = Arena.newWorkDirectory("ha-arbiter-packages-");
         System.out.println("evidence is kept in " + work + " if this fails");
         PackageRoot root = new PackageRoot(work.resolve("root"));

@@ -49,10 +49,19 @@ class ExitEventsTest {
         assertThat(ExitEvents.refusal(datagram(0x80000000, PID), 76)).isZero();
     }
 
+    /** The subscription's self-test has 300 ms, which a busy machine can miss. That must not look like a missing kernel feature. */
+    private static ExitEvents subscribe() {
+        ExitEvents events = new ExitEvents();
+        for (int retries = 0; retries < 5 && events.unavailable() != null; retries++) {
+            events = new ExitEvents();
+        }
+        return events;
+    }
+
     @Test
     void onlyTheChosenProcessIsHeard() throws Exception {
-        try (ExitEvents events = new ExitEvents()) {
-            Assumptions.assumeTrue(events.unavailable() == null, String.valueOf(events.unavailable()));
+        try (ExitEvents events = subscribe()) {
+            Assumptions.assumeTrue(events.unavailable() == null, "needs process events: " + events.unavailable());
             Process mine = new ProcessBuilder("sleep", "600").start();
             Process others = new ProcessBuilder("sleep", "600").start();
             try {

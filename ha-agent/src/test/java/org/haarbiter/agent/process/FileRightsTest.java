@@ -15,7 +15,8 @@ class FileRightsTest {
 
     @Test
     void whoMayNotWriteInADirectoryIsToldWithWhatMendsIt(@TempDir Path directory) throws Exception {
-        Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "another user's process is needed");
+        Assumptions.assumeTrue(
+                "root".equals(System.getProperty("user.name")), "needs root, to start another user's process");
         Process server = new ProcessBuilder("setpriv", "--reuid=" + NOBODY, "--clear-groups", "sleep", "60").start();
         try {
             int pid = (int) server.pid();

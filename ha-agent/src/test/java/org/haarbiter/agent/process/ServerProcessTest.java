@@ -171,7 +171,7 @@ class ServerProcessTest {
         try (ServerSocket server = new ServerSocket(0, 50, mine);
                 ServerSocket other = new ServerSocket(server.getLocalPort(), 50, others);
                 ConnectionReset reset = new ConnectionReset(new Endpoint("127.66.1.1", server.getLocalPort()))) {
-            Assumptions.assumeTrue(reset.unavailable() == null, String.valueOf(reset.unavailable()));
+            Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
             List<Socket> clients = new ArrayList<>();
             for (int i = 0; i < 20; i++) {
                 clients.add(new Socket(mine, server.getLocalPort()));
@@ -215,7 +215,7 @@ class ServerProcessTest {
                     "127.66.1.4", Integer.parseInt(child.inputReader().readLine()));
             try (ConnectionReset reset = new ConnectionReset(address);
                     DeathWatch watch = new DeathWatch(address, 1, reset)) {
-                Assumptions.assumeTrue(reset.unavailable() == null, String.valueOf(reset.unavailable()));
+                Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
                 watch.watch(ServerProcess.of((int) child.pid()));
                 try (Socket client = new Socket(address.host(), address.port())) {
                     client.setSoTimeout(30_000);
@@ -240,7 +240,7 @@ class ServerProcessTest {
         Endpoint address = new Endpoint("127.66.1.3", port);
         try (ConnectionReset reset = new ConnectionReset(address);
                 DeathWatch watch = new DeathWatch(address, 1, reset)) {
-            Assumptions.assumeTrue(reset.unavailable() == null, String.valueOf(reset.unavailable()));
+            Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
             Process child = new ProcessBuilder(
                             "python3",
                             "-c",
@@ -264,7 +264,7 @@ class ServerProcessTest {
     void aServerOnAllAddressesHasItsConnectionsResetOnAll() throws Exception {
         try (ServerSocket server = new ServerSocket(0, 50, Inet4Address.getByName("0.0.0.0"));
                 ConnectionReset reset = new ConnectionReset(new Endpoint("127.66.1.1", server.getLocalPort()))) {
-            Assumptions.assumeTrue(reset.unavailable() == null, String.valueOf(reset.unavailable()));
+            Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
             try (Socket one = new Socket("127.66.1.1", server.getLocalPort());
                     Socket two = new Socket("127.66.1.9", server.getLocalPort())) {
                 assertThat(reset.count()).isEqualTo(2);
@@ -298,7 +298,7 @@ class ServerProcessTest {
         try {
             child = new ProcessBuilder("python3", "-c", touch).start();
         } catch (IOException e) {
-            return Assumptions.abort("no python3 here");
+            return Assumptions.abort("needs python3: " + e.getMessage());
         }
         BlockingQueue<Long> deaths = new ArrayBlockingQueue<>(10);
         try (BufferedReader up = child.inputReader();

@@ -51,7 +51,7 @@ class DiskFullTest {
         try {
             run("mount", "-t", "tmpfs", "-o", "size=40m", "tmpfs", mount.toString());
         } catch (IOException e) {
-            Assumptions.abort("no tmpfs can be mounted here: " + e.getMessage());
+            Assumptions.abort("needs CAP_SYS_ADMIN, to mount a tmpfs: " + e.getMessage());
         }
         try (cluster) {
             fillTheDiskOf(cluster.get(0), mount, cluster);
