@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import org.haarbiter.agent.daemon.AgentLoop;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Following;
@@ -526,19 +527,23 @@ abstract class EngineContract<S extends DatabaseServer> {
                 .isFalse();
     }
 
-    /** Asks for it until it is so, as masters do; false where the server was killed instead. */
+    /**
+     * Seals with the agent's own command timeout, and retries as the agent does. With a generous timeout this test missed a seal whose
+     * attempts all timed out just before the server's response.
+     *
+     * @return false if the server was killed instead
+     */
     private static boolean sealUnlessItDies(Seat<?> seat) {
-        long end = System.nanoTime() + Seat.LIMIT.toNanos();
-        while (true) {
+        for (int attempt = 1; ; attempt++) {
             try {
-                seat.engine.seal(Seat.LIMIT);
+                seat.engine.seal(Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS));
                 return true;
             } catch (EngineException e) {
                 if (seat.look().state() == ServerState.DEAD) {
                     return false;
                 }
-                assertThat(System.nanoTime()).as("sealing: %s", e.getMessage()).isLessThan(end);
-                LockSupport.parkNanos(20_000_000);
+                assertThat(attempt).as("attempts to seal: %s", e.getMessage()).isLessThan(5);
+                LockSupport.parkNanos(100_000_000);
             }
         }
     }

@@ -112,7 +112,10 @@ public final class AgentLoop implements AutoCloseable {
      * @param commandMillis the longest a command may take
      * @param fenceMillis the longest a fence may take
      */
-    public record Timing(int heartbeatMillis, int lookMillis, int commandMillis, int fenceMillis) {}
+    public record Timing(int heartbeatMillis, int lookMillis, int commandMillis, int fenceMillis) {
+        /** The shortest command timeout, in ms: twice the time for which a SQL server lets the agent wait for a lock. */
+        public static final int MIN_COMMAND_MILLIS = 2_000;
+    }
 
     /** The masters, as receivers of heartbeats. Called on the loop's thread; must not block. */
     public interface Masters {

@@ -159,7 +159,7 @@ public final class AgentNode implements AutoCloseable {
                 new AgentLoop.Timing(
                         timing.heartbeatMillis(),
                         timing.hungMillis(),
-                        Math.max(2_000, timing.leaseMillis()),
+                        Math.max(AgentLoop.Timing.MIN_COMMAND_MILLIS, timing.leaseMillis()),
                         timing.fenceBudgetMillis()),
                 Ticker.SYSTEM,
                 System::currentTimeMillis,

@@ -39,6 +39,11 @@ final class Line implements AutoCloseable {
         return with(server, deadlineNanos, s -> s.run(sql, deadlineNanos));
     }
 
+    /** Runs the query, or resumes the wait for its response. */
+    List<Rows> run(ServerProcess server, ResumableQuery query, long deadlineNanos) throws SqlProblem {
+        return with(server, deadlineNanos, s -> s.run(query, deadlineNanos));
+    }
+
     <T> T with(ServerProcess server, long deadlineNanos, Work<T> work) throws SqlProblem {
         try {
             if (!lock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {

@@ -317,18 +317,19 @@ public final class MariadbEngine extends SqlEngine {
             return;
         }
         long start = System.nanoTime();
-        boolean readOnly = attempt("refusing writes", true, target, "SET GLOBAL read_only=1", start + ASK_NANOS);
+        ResumableQuery refuseWrites = new ResumableQuery("SET GLOBAL read_only=1");
+        boolean readOnly = attempt("refusing writes", true, target, refuseWrites, start + ASK_NANOS);
         // Whoever waits for an acknowledgement must not hear of it any more: their commits are let go in the next step.
         int reset = resetConnections();
         cutClients(target, start + CUT_NANOS);
         if (!readOnly) {
-            readOnly = attempt("refusing writes", true, target, "SET GLOBAL read_only=1", start + FENCE_NANOS);
+            readOnly = attempt("refusing writes", true, target, refuseWrites, start + FENCE_NANOS);
         }
         while (!readOnly && patience.leftNanos() > 0 && target.look() == null) {
             // It waits for what the clients are at, and some of them may not have been cut yet.
             long step = System.nanoTime() + CUT_NANOS;
             cutClients(target, step);
-            readOnly = attempt("refusing writes", true, target, "SET GLOBAL read_only=1", step + ASK_NANOS);
+            readOnly = attempt("refusing writes", true, target, refuseWrites, step + ASK_NANOS);
             if (!readOnly) {
                 // A server whose queue of connections is full refuses at once.
                 LockSupport.parkNanos(Math.min(step - System.nanoTime(), patience.leftNanos()));
@@ -431,9 +432,10 @@ public final class MariadbEngine extends SqlEngine {
         boolean cut = false;
         long pause = RESET_NANOS;
         long patience = resets() && now != null ? ASK_NANOS : Math.max(0, readersNanos - began);
+        ResumableQuery stop = new ResumableQuery("STOP SLAVE IO_THREAD;" + lookSql());
         while (true) {
             try {
-                return stopInput(Math.min(deadline, System.nanoTime() + patience));
+                return tryRun(stop, Math.min(deadline, System.nanoTime() + patience));
             } catch (SqlProblem e) {
                 if (notAReplica(e)) {
                     return List.of();
@@ -453,14 +455,6 @@ public final class MariadbEngine extends SqlEngine {
             patience = resets() && now != null ? pause : Math.max(0, deadline - System.nanoTime());
             pause = Math.min(2 * pause, ASK_NANOS);
         }
-    }
-
-    /**
-     * Stops the receiving thread, and probes the server. Waits first for an earlier statement that is still outstanding. Repeating the
-     * call changes nothing.
-     */
-    private List<Rows> stopInput(long deadline) throws EngineException, SqlProblem {
-        return tryRun("STOP SLAVE IO_THREAD;" + lookSql(), deadline);
     }
 
     private void killInput(String aim, long deadline) throws EngineException {

@@ -336,8 +336,8 @@ public final class MysqlEngine extends SqlEngine {
         // A clone refuses a read-only server, at its end too, and a server that is cloned has no clients' data to
         // write.
         boolean readOnly = replacing() || attempt("refusing writes", true, target, READ_ONLY, start + ASK_NANOS);
-        boolean cut =
-                insist("cutting the clients", false, target, "SET GLOBAL offline_mode=1", start + CUT_NANOS, patience);
+        ResumableQuery offline = new ResumableQuery("SET GLOBAL offline_mode=1");
+        boolean cut = insist("cutting the clients", false, target, offline, start + CUT_NANOS, patience);
         if (cut || target.look() != null) {
             if (!readOnly) {
                 LOG.warn("clients are cut, and read-only waits for commits that nobody acknowledges");
@@ -390,8 +390,11 @@ public final class MysqlEngine extends SqlEngine {
      */
     private List<Rows> cutInput(String sql, long deadline) throws EngineException, SqlProblem {
         long now = System.nanoTime();
+        // A lock wait timeout arrives just after the first interval. Only that error shows a former primary's stranded
+        // commits.
+        ResumableQuery query = new ResumableQuery(sql);
         try {
-            return tryRun(sql, now + Math.min(Standstill.READERS_NANOS, (deadline - now) / 2));
+            return tryRun(query, now + Math.min(Standstill.READERS_NANOS, (deadline - now) / 2));
         } catch (SqlProblem e) {
             if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
                 throw e;
@@ -403,7 +406,7 @@ public final class MysqlEngine extends SqlEngine {
                 server(),
                 "SET GLOBAL offline_mode=1",
                 System.nanoTime() + CUT_NANOS);
-        return tryRun(sql, deadline);
+        return tryRun(query, deadline);
     }
 
     private static boolean notAReplica(SqlProblem e) {

@@ -84,6 +84,9 @@ final class Session implements AutoCloseable {
 
     private volatile boolean outstanding = true;
 
+    /** The query that was sent last; null if the last statements were not resumable. */
+    private @Nullable ResumableQuery sent;
+
     /** The passwords in the statements under way, which must appear in no message. The statements themselves aren't kept. */
     private List<String> secrets = List.of();
 
@@ -304,6 +307,7 @@ final class Session implements AutoCloseable {
         packet[0] = COM_QUERY;
         System.arraycopy(text, 0, packet, 1, text.length);
         outstanding = true;
+        sent = null;
         answered = 0;
 
         secrets = Secrets.in(sql);
@@ -330,6 +334,16 @@ final class Session implements AutoCloseable {
     List<Rows> run(String sql, long deadlineNanos) throws SqlProblem {
         settle(deadlineNanos);
         send(sql);
+        return await(deadlineNanos);
+    }
+
+    /** As {@link #run(String, long)}, but resumes the wait if this query's own response is outstanding. */
+    List<Rows> run(ResumableQuery query, long deadlineNanos) throws SqlProblem {
+        if (!outstanding || sent != query) {
+            settle(deadlineNanos);
+            send(query.sql());
+            sent = query;
+        }
         return await(deadlineNanos);
     }
 

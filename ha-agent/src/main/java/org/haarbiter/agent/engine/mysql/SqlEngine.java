@@ -1057,7 +1057,12 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * @param step the step's name in the log
      */
     final boolean attempt(String step, boolean first, ServerProcess server, String sql, long deadline) {
-        return insist(step, first, server, sql, deadline, Patience.NONE);
+        return attempt(step, first, server, new ResumableQuery(sql), deadline);
+    }
+
+    /** The same for a query that the caller may attempt again. */
+    final boolean attempt(String step, boolean first, ServerProcess server, ResumableQuery query, long deadline) {
+        return insist(step, first, server, query, deadline, Patience.NONE);
     }
 
     /**
@@ -1066,14 +1071,14 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * @param deadline the attempt lasts at least until then, whatever patience is left
      */
     final boolean insist(
-            String step, boolean first, ServerProcess server, String sql, long deadline, Patience patience) {
+            String step, boolean first, ServerProcess server, ResumableQuery query, long deadline, Patience patience) {
         long start = System.nanoTime();
-        SqlProblem problem = tell(first, server, sql, deadline);
+        SqlProblem problem = tell(first, server, query, deadline);
         while (problem != null && patience.leftNanos() > 0 && server.look() == null) {
             if (problem.kind() != SqlProblem.Kind.NO_ANSWER) {
                 LockSupport.parkNanos(ASK_AGAIN_NANOS);
             }
-            problem = tell(first, server, sql, System.nanoTime() + Math.min(PATIENT_NANOS, patience.leftNanos()));
+            problem = tell(first, server, query, System.nanoTime() + Math.min(PATIENT_NANOS, patience.leftNanos()));
         }
         long micros = (System.nanoTime() - start) / 1_000;
         if (problem == null) {
@@ -1084,23 +1089,23 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return problem == null;
     }
 
-    private @Nullable SqlProblem tell(boolean first, ServerProcess server, String sql, long deadline) {
+    private @Nullable SqlProblem tell(boolean first, ServerProcess server, ResumableQuery query, long deadline) {
         Line line = first ? fenceFirst : fenceSecond;
         try {
             if (line.taken()) {
                 // By this agent's own work, which is no disobedience of the server's.
                 try (Line another = new Line(settings)) {
-                    another.run(server, sql, deadline);
+                    another.run(server, query, deadline);
                     return null;
                 }
             }
             try {
-                line.run(server, sql, deadline);
+                line.run(server, query, deadline);
             } catch (SqlProblem e) {
                 if (e.kind() != SqlProblem.Kind.LOST || server.look() != null) {
                     throw e;
                 }
-                line.run(server, sql, deadline);
+                line.run(server, query, deadline);
             }
             return null;
         } catch (SqlProblem e) {
@@ -1243,6 +1248,11 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** As {@link #run}, with the server's own error left to the caller. */
     final List<Rows> tryRun(String sql, long deadline) throws EngineException, SqlProblem {
         return command.run(server(), sql, deadline);
+    }
+
+    /** The same for a query whose response the caller awaits in several intervals. */
+    final List<Rows> tryRun(ResumableQuery query, long deadline) throws EngineException, SqlProblem {
+        return command.run(server(), query, deadline);
     }
 
     /** As {@link #tryRun}, on a session that may be held up for a minute: other commands don't wait for it. */

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** Agents log in at the servers of other hosts, to see whether a replica could: one that was broken into may answer anything. */
 class SessionFuzzTest {
-    private static final String GREETING = "\n8.4.0\0____abcdefgh\0__!__" + "__\25__________" + "abcdefghijkl\0";
+    static final String GREETING = "\n8.4.0\0____abcdefgh\0__!__" + "__\25__________" + "abcdefghijkl\0";
     private static final String OK = "\0\0\0\2\0\0\0";
     private static final String END = "\u00fe\0\0\2\0";
 
