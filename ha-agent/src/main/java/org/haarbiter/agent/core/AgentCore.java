@@ -478,7 +478,7 @@ public final class AgentCore {
                         dialogue.term(),
                         wish == null ? 0 : wish.epoch(),
                         hold.sealedEpoch(),
-                        hold.fencedEpoch(),
+                        steps.reportedFencedEpoch(),
                         hold.openEpoch()),
                 new Acknowledgements(
                         server.acknowledgers(),

@@ -30,6 +30,10 @@ final class Steps {
     private @Nullable Step unconfirmed;
 
     private long confirmableNanos;
+
+    /** True if a partial response confirmed the fence or drain, and no response has included the server's position since. */
+    private boolean fencedPositionStale;
+
     private @Nullable Step followed;
 
     private @Nullable Step last;
@@ -84,6 +88,14 @@ final class Steps {
     /** How many acknowledgements commits wait for, and will until the next answer. */
     int acknowledgersRequired(Observation server, long toldNanos) {
         return acknowledgers.required(server, hold.openEpoch() == 0 || openingShows(toldNanos), running);
+    }
+
+    /**
+     * The fenced epoch to report to the masters; 0 for none. The leader takes the position in the same report as final, so a fence or
+     * drain is reported only with a position that was read after it.
+     */
+    long reportedFencedEpoch() {
+        return fencedPositionStale ? 0 : hold.fencedEpoch();
     }
 
     boolean fencing() {
@@ -143,7 +155,9 @@ final class Steps {
         if (step != null && tells && shows >= confirmableNanos && !(running instanceof Step.Promote)) {
             unconfirmed = null;
             hold = hold.confirmed(step, now);
+            fencedPositionStale = true;
         }
+        fencedPositionStale &= !now.told();
         if (wish != null && before != null && idle() && before.instance().equals(now.instance())) {
             if (now.told() && hold.openEpoch() > 0 && hold.openEpoch() == wish.epoch()) {
                 acknowledgers.noticeDrift(now, wish, began, drifts);
