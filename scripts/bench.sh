@@ -22,7 +22,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh names [--runs N] [--profile fast|normal|wide] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
-       scripts/bench.sh simulate [--seeds N] [--from N] [--seed N] [--groups N]
+       scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
@@ -67,7 +67,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              beside that of bare ones; what a binding and a read cost beside a bare insert and select; and the
              latency with few shards and with many at the same time
   simulate   runs the arbiter's cores through N simulated histories full of faults, and checks the invariants in each. With
-             --groups each history is a storm in a fleet of that size, with several leaders in a row and groups that move
+             --groups each history is a storm in a fleet of that size, with several leaders in a row and groups that move.
+             --from 8 --step 10 runs only the seeds with late, missing and partial probe responses
   fuzz       gives each of eight readers of the network's bytes N inputs (default 1,500,000) that nobody would send in good faith, and
              prints how many were taken. Ends with 1 at the first that isn't answered or refused in order, and tells it
   beside     runs failover or idle in another checkout (git worktree add CHECKOUT REVISION) and in this one, in turns, ROUNDS times each, and

@@ -2,6 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentLimits;
 import org.haarbiter.agent.core.Identity;
@@ -46,6 +47,18 @@ final class SimAgent extends SimProcess {
 
     private final Identity identity;
     private @Nullable AgentCore core;
+
+    /** The probe of the running agent; null if the seed has no probe faults. */
+    private @Nullable SimProbe probe;
+
+    /** Called when a step starts, so that faults can be timed to it. */
+    Consumer<Step> onStep = step -> {};
+
+    /** The newest step that may have changed whether the server is writable. */
+    private @Nullable Step lastRoleChange;
+
+    /** True if {@link #lastRoleChange} is a promotion that has succeeded. */
+    private boolean promoted;
 
     /** The epoch on the agent's disk. */
     private long knownEpoch;
@@ -97,6 +110,8 @@ final class SimAgent extends SimProcess {
         remembering = false;
         leader = null;
         acceptedEpoch = 0;
+        promoted = false;
+        probe = world.shape.probeFaults() ? new SimProbe(this, world, chance.split("probe")) : null;
         server.meetsNewAgent();
         boolean survives = server.group.kind == PositionKind.MYSQL_GTID;
         AgentCore born = new AgentCore(
@@ -216,6 +231,9 @@ final class SimAgent extends SimProcess {
 
     private void beat(AgentCore present, long now, boolean due) {
         Heartbeat heartbeat = present.heartbeat(now);
+        if (promoted && probe != null) {
+            world.truth.reportedAfterPromotion(server, heartbeat.sighting());
+        }
         remember(present, heartbeat.sighting().acceptedEpoch());
         String whole = present.wholeHistory();
         if (!whole.isEmpty()) {
@@ -266,6 +284,14 @@ final class SimAgent extends SimProcess {
         proceed(present);
     }
 
+    /** Starts a probe now, if the agent is running. */
+    void probeNow() {
+        AgentCore present = core;
+        if (present != null && !frozen()) {
+            look(present);
+        }
+    }
+
     private void look(AgentCore present) {
         if (looking) {
             lookAgain = true;
@@ -273,6 +299,10 @@ final class SimAgent extends SimProcess {
         }
         looking = true;
         long began = clock();
+        if (probe != null) {
+            probe.observe(seen -> looked(present, seen, began));
+            return;
+        }
         after(chance.millis(0, 2), () -> {
             if (server.answers()) {
                 Observation seen = server.look();
@@ -328,8 +358,9 @@ final class SimAgent extends SimProcess {
             }
             over = true;
             // Some engines look by themselves, others leave it to the next look.
-            boolean looks = step instanceof Step.Seal && problem == null && server.answers() && chance.percent(70);
-            Observation after = looks ? server.look() : null;
+            boolean mayProbe = step instanceof Step.Seal || (probe != null && step instanceof Step.Drain);
+            boolean looks = mayProbe && problem == null && server.answers() && chance.percent(70);
+            Observation after = !looks ? null : probe == null ? server.look() : probe.observeInCommand();
             int inLife = life();
             timeline.after(
                     chance.millis(0, 1),
@@ -337,6 +368,7 @@ final class SimAgent extends SimProcess {
                         world.timeline.note("step of " + server.name + " ended: "
                                 + step.getClass().getSimpleName() + " epoch " + step.epoch()
                                 + (problem == null ? "" : ": " + problem));
+                        promoted |= step instanceof Step.Promote && problem == null && step.equals(lastRoleChange);
                         if (after == null) {
                             core.ended(step, problem, clock());
                             look(core);
@@ -369,6 +401,13 @@ final class SimAgent extends SimProcess {
         boolean fence = step instanceof Step.Fence;
         world.timeline.note("step of " + server.name + ": " + step.getClass().getSimpleName() + " epoch " + step.epoch()
                 + (step instanceof Step.Fence f ? " (" + f.why() + ")" : ""));
+        if (step instanceof Step.RequireAcknowledgers require) {
+            server.lowestRequired = Math.min(server.lowestRequired, require.acknowledgers());
+        } else if (!(step instanceof Step.Settle)) {
+            lastRoleChange = step;
+            promoted = false;
+        }
+        onStep.accept(step);
         Running running = new Running(present, step, fence ? FENCE_ASKED : COMMAND_LIMIT);
         after(chance.millis(0, fence ? 10 : 15), () -> command(running));
         watch(running, fence);

@@ -88,6 +88,10 @@ final class SimServer extends SimProcess {
 
     boolean writable;
     int required;
+
+    /** The lowest number of required acks that was set or requested since writes were enabled. */
+    int lowestRequired;
+
     private boolean acknowledges;
     private @Nullable Endpoint source;
     private boolean input;
@@ -146,6 +150,9 @@ final class SimServer extends SimProcess {
     private final BitSet own = new BitSet();
 
     private @Nullable Observation lastRunning;
+
+    /** The fault that affects the responses to probes now; null for none. Only {@link SimProbe} reads it. */
+    ProbeFaults.@Nullable Fault probeFault;
 
     @Nullable
     Consumer<String> deathWatch;
@@ -868,6 +875,7 @@ final class SimServer extends SimProcess {
             brokenApplier = false;
         }
         required = acknowledgers;
+        lowestRequired = acknowledgers;
         commitWhatIsAcknowledged();
         input = false;
         dropInput();
@@ -971,6 +979,7 @@ final class SimServer extends SimProcess {
         } else {
             meddled |= what == 1 && required > 0;
             required = what == 1 ? 0 : required + 1;
+            lowestRequired = Math.min(lowestRequired, required);
             commitWhatIsAcknowledged();
         }
     }

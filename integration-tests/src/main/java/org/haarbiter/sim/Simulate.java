@@ -5,7 +5,7 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Runs seeds from the command line: {@code --seeds N [--from S]}, or {@code --seed S [--verbose]}. {@code --groups N} plays storms. */
+/** Runs seeds from the command line: {@code --seeds N [--from S] [--step N]}, or {@code --seed S [--verbose]}. {@code --groups N} plays storms. */
 public final class Simulate {
     private static final int TOLD_IN_FULL = 5;
 
@@ -20,6 +20,7 @@ public final class Simulate {
     public static void main(String[] arguments) throws InterruptedException {
         long from = 1;
         long seeds = 2_000;
+        long step = 1;
         int groups = 0;
         boolean one = false;
         boolean verbose = false;
@@ -33,6 +34,7 @@ public final class Simulate {
                     case "--seeds" -> seeds = value;
                     case "--groups" -> groups = (int) Math.min(value, MOST_GROUPS + 1);
                     case "--from" -> from = value;
+                    case "--step" -> step = value;
                     case "--seed" -> {
                         from = value;
                         seeds = 1;
@@ -47,31 +49,35 @@ public final class Simulate {
         if (groups > MOST_GROUPS) {
             usage("--groups above " + MOST_GROUPS);
         }
+        if (step == 0) {
+            usage("--step 0");
+        }
         if (one) {
             Simulation.Result result = Simulation.run(from, groups, verbose);
             report(result, groups, System.out);
             System.exit(result.invariant() == null ? 0 : 1);
         }
-        System.exit(many(from, seeds, groups, System.out) ? 0 : 1);
+        System.exit(many(from, step, seeds, groups, System.out) ? 0 : 1);
     }
 
     private static void usage(String option) {
-        System.err.println("'" + option + "' isn't understood (--seeds N, --from N, --seed N, --groups N, --verbose)");
+        System.err.println(
+                "'" + option + "' isn't understood (--seeds N, --from N, --step N, --seed N, --groups N, --verbose)");
         System.exit(2);
     }
 
-    /** Runs many seeds on all cores; true where all of them held. */
-    static boolean many(long from, long seeds, int groups, PrintStream out) throws InterruptedException {
+    /** Runs the seeds {@code from}, {@code from + step} and so on, on all cores. Returns true if all of them passed. */
+    static boolean many(long from, long step, long seeds, int groups, PrintStream out) throws InterruptedException {
         long began = System.nanoTime();
-        AtomicLong next = new AtomicLong(from);
+        AtomicLong next = new AtomicLong();
         AtomicInteger failures = new AtomicInteger();
         TreeMap<String, Long> counts = new TreeMap<>();
         Thread[] threads = new Thread[Runtime.getRuntime().availableProcessors()];
         for (int i = 0; i < threads.length; i++) {
             threads[i] = new Thread(
                     () -> {
-                        long seed = next.getAndIncrement();
-                        while (seed < from + seeds) {
+                        for (long index = next.getAndIncrement(); index < seeds; index = next.getAndIncrement()) {
+                            long seed = from + index * step;
                             Simulation.Result result = Simulation.run(seed, groups, false);
                             synchronized (counts) {
                                 result.counts().forEach((name, count) -> counts.merge(name, count, Long::sum));
@@ -82,11 +88,10 @@ public final class Simulate {
                                         out.println("---- seed " + seed + " failed: " + result.invariant());
                                     }
                                 }
-                                if (seed > from && (seed - from) % PROGRESS == 0) {
-                                    out.println((seed - from) + " of " + seeds + " seeds, " + failures + " failed");
+                                if (index > 0 && index % PROGRESS == 0) {
+                                    out.println(index + " of " + seeds + " seeds, " + failures + " failed");
                                 }
                             }
-                            seed = next.getAndIncrement();
                         }
                     },
                     "simulate-" + i);

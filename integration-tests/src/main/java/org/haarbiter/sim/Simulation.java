@@ -20,6 +20,11 @@ import org.jspecify.annotations.Nullable;
 
 /** One run from one seed: first faults, then everything heals and progress is demanded. */
 public final class Simulation {
+    /** Every tenth seed, starting with this one, has probe faults. A fixed pattern lets a run select only those seeds. */
+    static final int PROBE_FAULTS_FIRST_SEED = 8;
+
+    static final int PROBE_FAULTS_STEP = 10;
+
     private static final long SECOND = 1_000_000_000L;
     private static final long PATIENCE = 8 * SECOND;
 
@@ -71,7 +76,8 @@ public final class Simulation {
                         !lossless || chance.percent(30),
                         open,
                         chance.percent(90) ? WhenArbiterLost.HOLD : WhenArbiterLost.FENCE,
-                        groups),
+                        groups,
+                        seed % PROBE_FAULTS_STEP == PROBE_FAULTS_FIRST_SEED),
                 chance.split("world"),
                 everything);
         world.timeline.note("seed " + seed + ": " + world.shape);
@@ -136,6 +142,9 @@ public final class Simulation {
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
         faults.untidy(chance.split("untidy"), safety);
+        if (world.shape.probeFaults()) {
+            new ProbeFaults(world, faults, chance.split("probe-faults")).start();
+        }
         if (storm) {
             faults.storm(safety);
         }

@@ -19,6 +19,7 @@ import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /** Knows all that happened, and checks the invariants of the design against it. */
@@ -353,6 +354,22 @@ final class Truth {
                         server.name + " opened under epoch " + epoch + " without acknowledged write "
                                 + SimServer.text(transaction));
             }
+        }
+    }
+
+    /**
+     * Checks a heartbeat of an agent that has promoted its server. A report with values from before the promotion would make the leader
+     * treat a writable primary as fenced, or as a primary whose commits need no acks and that therefore cannot be replaced.
+     */
+    void reportedAfterPromotion(SimServer server, Sighting report) {
+        if (server.writable
+                && report.instance().equals(server.instance())
+                && (!report.writable() || report.acknowledgersRequired() < server.lowestRequired)) {
+            throw violated(
+                    "18 reports reflect a promotion",
+                    server.name + " is writable with at least " + server.lowestRequired
+                            + " required acks, but its agent reports writable=" + report.writable() + " with "
+                            + report.acknowledgersRequired());
         }
     }
 

@@ -41,6 +41,7 @@ final class World {
      * @param whenArbiterLost the masters' policy
      * @param groups the number of groups. If there are several, only a few may switch at once, and a group that failed over waits before
      *     its next failover
+     * @param probeFaults true if agents probe through {@link SimProbe}, and responses may be late, missing or partial
      */
     record Shape(
             int masters,
@@ -50,7 +51,8 @@ final class World {
             boolean guarded,
             int open,
             WhenArbiterLost whenArbiterLost,
-            int groups) {}
+            int groups,
+            boolean probeFaults) {}
 
     final Timeline timeline;
     final Chance chance;

@@ -1,6 +1,7 @@
 package org.haarbiter.sim;
 
 import static org.haarbiter.sim.PlantedBugs.agent;
+import static org.haarbiter.sim.PlantedBugs.engine;
 import static org.haarbiter.sim.PlantedBugs.master;
 import static org.haarbiter.sim.PlantedBugs.sim;
 import static org.haarbiter.sim.PlantedBugs.words;
@@ -11,13 +12,70 @@ import org.haarbiter.sim.PlantedBugs.Bug;
 /** The planted bugs. One that isn't found asks for richer faults, not for its removal. */
 @SuppressWarnings("StringConcatToTextBlock") // each line is a line of the source that is replaced
 final class BugList {
+    private static final String LOST_WRITE = "3 lossless means lossless";
+    private static final String STALE_REPORT = "18 reports reflect a promotion";
+
     private BugList() {}
 
     private static Bug bug(String story, String file, String right, String wrong, int seeds) {
         return new Bug(story, file, List.of(right, wrong), 1, seeds);
     }
 
+    /** A mutant that only the seeds with probe faults can catch, and that must break the given invariant. */
+    private static Bug probeBug(String story, String invariant, String file, String right, String wrong) {
+        return new Bug(
+                story,
+                file,
+                List.of(right, wrong),
+                Simulation.PROBE_FAULTS_FIRST_SEED,
+                Simulation.PROBE_FAULTS_STEP,
+                2_000,
+                invariant);
+    }
+
     static final List<Bug> USUAL = List.of(
+            probeBug(
+                    "a partial probe response confirms a seal with an old position",
+                    LOST_WRITE,
+                    agent("Steps"),
+                    "step instanceof Step.Seal ? now.told() : now.answered();",
+                    "now.answered();"),
+            probeBug(
+                    "a partial probe response reports a drained primary with an old position",
+                    LOST_WRITE,
+                    agent("Steps"),
+                    "return fencedPositionStale ? 0 : hold.fencedEpoch();",
+                    "return hold.fencedEpoch();"),
+            probeBug(
+                    "an unanswered probe replaces the position of a seal with an old one",
+                    LOST_WRITE,
+                    agent("Probes"),
+                    "boolean repeatsOlder = !observation.answered()",
+                    "boolean repeatsOlder = began == Long.MIN_VALUE"),
+            probeBug(
+                    "an unanswered probe counts as a new response",
+                    STALE_REPORT,
+                    engine("Observation"),
+                    "return lateNanos != UNANSWERED;",
+                    "return true;"),
+            probeBug(
+                    "a late probe response counts as a response to the current probe",
+                    STALE_REPORT,
+                    agent("Probes"),
+                    "return observation.answered() ? began - observation.lateNanos() : began;",
+                    "return began;"),
+            probeBug(
+                    "the engine does not mark a late probe response",
+                    STALE_REPORT,
+                    engine("probe/Watched"),
+                    "return lateNanos == 0 ? seen : seen.late(lateNanos);",
+                    "return seen;"),
+            probeBug(
+                    "a partial probe response counts as a report of the required acks",
+                    STALE_REPORT,
+                    agent("AgentCore"),
+                    "steps.acknowledgersRequired(server, probes.toldNanos())",
+                    "steps.acknowledgersRequired(server, probes.answeredNanos())"),
             bug(
                     "a Redis primary that came back without its history opens before its followers are heard",
                     master("rules/Choice"),

@@ -30,6 +30,7 @@ final class PlantedBugs {
     private static final Path LAST_SEEDS = ROOT.resolve("integration-tests/src/test/resources/planted-bugs.txt");
     private static final String MASTER = "ha-master/src/main/java/org/haarbiter/master/core/";
     private static final String AGENT = "ha-agent/src/main/java/org/haarbiter/agent/core/";
+    private static final String ENGINE = "ha-agent/src/main/java/org/haarbiter/agent/engine/";
     private static final String WORDS = "ha-common/src/main/java/org/haarbiter/words/";
     private static final String SIM = "integration-tests/src/main/java/org/haarbiter/sim/";
 
@@ -40,9 +41,27 @@ final class PlantedBugs {
      * @param file whose source is changed
      * @param edits pairs: a text that must occur exactly once, and what stands there instead
      * @param from the first seed to try
+     * @param step the distance between two seeds to try
      * @param seeds how many seeds may be needed
+     * @param invariant the invariant that must break; null if any will do
      */
-    record Bug(String story, String file, List<String> edits, long from, int seeds) {}
+    record Bug(
+            String story,
+            String file,
+            List<String> edits,
+            long from,
+            int step,
+            int seeds,
+            @Nullable String invariant) {
+        Bug(String story, String file, List<String> edits, long from, int seeds) {
+            this(story, file, edits, from, 1, seeds, null);
+        }
+
+        /** The same mutant, run with its recorded seed only. */
+        Bug withoutSearch() {
+            return new Bug(story, file, edits, from, step, 0, invariant);
+        }
+    }
 
     /** What became of a bug: invariant and sentence are null where no seed found it. */
     record Found(
@@ -55,7 +74,7 @@ final class PlantedBugs {
         @Override
         public String toString() {
             return invariant == null
-                    ? "NOT FOUND within " + bug.seeds() + " seeds: " + bug.story()
+                    ? "NOT FOUND by its recorded seed or " + bug.seeds() + " others: " + bug.story()
                     : String.format("seed %5d, %6d ms: %s (%s)", seed, millis, bug.story(), sentence);
         }
     }
@@ -86,6 +105,10 @@ final class PlantedBugs {
 
     static String agent(String name) {
         return AGENT + name + ".java";
+    }
+
+    static String engine(String name) {
+        return ENGINE + name + ".java";
     }
 
     static String words(String name) {
@@ -142,11 +165,11 @@ final class PlantedBugs {
         Class<?> simulation = new Planted(compile(bug.file(), source)).loadClass("org.haarbiter.sim.Simulation");
         java.lang.reflect.Method run = simulation.getMethod("run", long.class);
         Long last = lastSeeds().get(bug.story());
-        for (long seed = last == null ? bug.from() : bug.from() - 1; seed < bug.from() + bug.seeds(); seed++) {
-            long tried = last != null && seed < bug.from() ? last : seed;
+        for (long index = last == null ? 0 : -1; index < bug.seeds(); index++) {
+            long tried = last != null && index < 0 ? last : bug.from() + index * bug.step();
             Object result = run.invoke(null, tried);
             Object invariant = result.getClass().getMethod("invariant").invoke(result);
-            if (invariant != null) {
+            if (invariant != null && (bug.invariant() == null || invariant.equals(bug.invariant()))) {
                 Object sentence = result.getClass().getMethod("sentence").invoke(result);
                 return new Found(bug, tried, invariant.toString(), String.valueOf(sentence), millisSince(began));
             }
@@ -265,8 +288,21 @@ final class PlantedBugs {
         }
     }
 
-    /** Tells what was found of each; with arguments only of the bugs whose story contains one of them. */
+    /**
+     * Searches for a seed that catches each mutant, and records it. Arguments select the mutants whose story contains one of them.
+     * {@code --recorded} instead runs each mutant that has a recorded seed with that seed only, and exits with 1 if one survives.
+     */
     public static void main(String[] arguments) throws IOException, InterruptedException {
+        if (List.of(arguments).equals(List.of("--recorded"))) {
+            TreeMap<String, Long> recorded = lastSeeds();
+            List<Found> results = hunt(all().stream()
+                    .filter(bug -> recorded.containsKey(bug.story()))
+                    .map(Bug::withoutSearch)
+                    .toList());
+            long caught = results.stream().filter(f -> f.invariant() != null).count();
+            System.out.println(caught + " of " + results.size() + " mutants with a recorded seed were caught");
+            System.exit(caught == results.size() ? 0 : 1);
+        }
         List<Bug> bugs = arguments.length == 0
                 ? all()
                 : all().stream()

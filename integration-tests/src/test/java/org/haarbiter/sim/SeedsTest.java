@@ -11,17 +11,17 @@ class SeedsTest {
 
     @Test
     void noHistoryBreaksAnInvariantAndAllMakeProgress() throws InterruptedException {
-        assertThat(Simulate.many(1, SEEDS, 0, System.out))
+        assertThat(Simulate.many(1, 1, SEEDS, 0, System.out))
                 .as("every one of %s seeds is clean", SEEDS)
                 .isTrue();
     }
 
     @Test
     void stormsWithSeveralLeadersAndMovingGroupsBreakNone() throws InterruptedException {
-        assertThat(Simulate.many(1, SEEDS / 20, 3, System.out))
+        assertThat(Simulate.many(1, 1, SEEDS / 20, 3, System.out))
                 .as("small fleets")
                 .isTrue();
-        assertThat(Simulate.many(1, 1, SEEDS / 10, System.out))
+        assertThat(Simulate.many(1, 1, 1, SEEDS / 10, System.out))
                 .as("a larger one")
                 .isTrue();
     }

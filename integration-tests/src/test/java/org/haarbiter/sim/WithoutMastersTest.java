@@ -84,7 +84,8 @@ class WithoutMastersTest {
                         durability != Durability.LOSSLESS,
                         -1,
                         whenArbiterLost,
-                        1),
+                        1,
+                        false),
                 new Chance(seed).split("world"),
                 false);
         world.calm = true;

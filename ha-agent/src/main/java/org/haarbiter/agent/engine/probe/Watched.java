@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.probe;
 
+import java.util.function.LongSupplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.Pulse;
@@ -28,6 +29,7 @@ public final class Watched<S> {
     private final Question<S> question;
     private final int hungMillis;
     private final int busyMillis;
+    private final LongSupplier nanoClock;
     private final Openings openings = new Openings();
     private volatile @Nullable S server;
     private volatile @Nullable Observation last;
@@ -53,6 +55,12 @@ public final class Watched<S> {
      * @param busyMillis the same for a server that gets processor time meanwhile
      */
     public Watched(Endpoint address, Question<S> question, int hungMillis, int busyMillis) {
+        this(address, question, hungMillis, busyMillis, System::nanoTime);
+    }
+
+    /** Uses the given monotonic clock, in nanoseconds, instead of {@link System#nanoTime}. The simulator passes its virtual clock. */
+    public Watched(Endpoint address, Question<S> question, int hungMillis, int busyMillis, LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
         this.address = address;
         this.question = question;
         this.hungMillis = hungMillis;
@@ -68,7 +76,7 @@ public final class Watched<S> {
         }
         Observation seen;
         Unanswered refused = refusedLogin;
-        if (refused != null && System.nanoTime() - nextLoginNanos < 0) {
+        if (refused != null && nanoClock.getAsLong() - nextLoginNanos < 0) {
             seen = as(refused.state(), refused.sentence());
         } else {
             try {
@@ -83,16 +91,16 @@ public final class Watched<S> {
     }
 
     private Observation ask(long deadlineNanos) throws Unanswered {
-        long lateNanos = stage == Stage.ASKED ? System.nanoTime() - owedSinceNanos : 0;
+        long lateNanos = stage == Stage.ASKED ? nanoClock.getAsLong() - owedSinceNanos : 0;
         if (stage == Stage.IDLE) {
             stage = Stage.CONNECTING;
-            owedSinceNanos = System.nanoTime();
+            owedSinceNanos = nanoClock.getAsLong();
             refusedLogin = null;
         }
         if (stage == Stage.CONNECTING) {
             question.connect(deadlineNanos);
             WatchedProcess process = process();
-            owedSinceNanos = System.nanoTime();
+            owedSinceNanos = nanoClock.getAsLong();
             if (process != null) {
                 pulse.asked(process, owedSinceNanos);
             }
@@ -121,7 +129,7 @@ public final class Watched<S> {
             case LOGIN_REFUSED -> {
                 drop();
                 refusedLogin = e;
-                nextLoginNanos = System.nanoTime() + LOGIN_RETRY_NANOS;
+                nextLoginNanos = nanoClock.getAsLong() + LOGIN_RETRY_NANOS;
                 yield as(e.state(), e.sentence());
             }
             case REFUSED -> {
@@ -156,7 +164,7 @@ public final class Watched<S> {
     }
 
     private Observation silent(WatchedProcess process) {
-        long now = System.nanoTime();
+        long now = nanoClock.getAsLong();
         long silentMillis = (now - owedSinceNanos) / 1_000_000;
         long limitMillis = pulse.limitMillis(process, hungMillis, busyMillis, now) + question.heldUpMillis();
         String sentence = "it hasn't answered for " + silentMillis + " ms";

@@ -1,0 +1,117 @@
+package org.haarbiter.sim;
+
+import org.haarbiter.agent.core.Step;
+import org.haarbiter.master.core.acts.Command;
+import org.haarbiter.master.core.state.Group;
+
+/**
+ * Makes probe responses late, missing or partial, while the server still replicates and executes commands. Faults start at random times,
+ * and when a seal, promotion, fence or drain starts. They have their own random stream, and end when all other faults heal.
+ */
+final class ProbeFaults {
+    enum Kind {
+        /** Most responses take longer than the probe timeout. */
+        SLOW,
+        /** No response arrives until the fault ends. */
+        STALLED,
+        /** A SQL server does not return its replication state in time. */
+        PARTIAL,
+        /** The server rejects new connections: a SQL server's responses are partial, and a Redis server rejects the probe's login. */
+        CONNECTION_LIMIT
+    }
+
+    /** A fault of one server, which lasts until the given time of the timeline. */
+    record Fault(Kind kind, long endNanos) {}
+
+    private final World world;
+    private final Faults faults;
+    private final Chance chance;
+
+    ProbeFaults(World world, Faults faults, Chance chance) {
+        this.world = world;
+        this.faults = faults;
+        this.chance = chance;
+    }
+
+    void start() {
+        for (SimGroup group : world.groups) {
+            group.agents.forEach(agent -> agent.onStep = step -> atStep(agent, step));
+        }
+        // Usually before the other faults start, while the group is still healthy.
+        later(1_500, 2_200, this::atRandom);
+    }
+
+    private void atRandom() {
+        SimGroup group = world.groups.get(chance.below(world.groups.size()));
+        SimServer server = group.servers.get(chance.below(group.servers.size()));
+        Group committed = world.committed(group);
+        if (committed == null || committed.primary().equals(server.name) || !server.follows() || chance.percent(15)) {
+            inject(server, chance.millis(100, 3_000));
+        } else if (chance.percent(55)) {
+            staleReplicaPosition(server, group.server(committed.primary()));
+        } else {
+            stalePrimaryPosition(server, group.server(committed.primary()));
+        }
+        later(500, 3_000, this::atRandom);
+    }
+
+    private void atStep(SimAgent agent, Step step) {
+        boolean critical = step instanceof Step.Seal
+                || step instanceof Step.Promote
+                || step instanceof Step.Fence
+                || step instanceof Step.Drain;
+        Fault current = agent.server.probeFault;
+        boolean healthy = current == null || world.timeline.now() >= current.endNanos();
+        if (critical && healthy && !world.calm && chance.percent(step instanceof Step.Promote ? 40 : 15)) {
+            inject(agent.server, chance.millis(100, chance.percent(70) ? 600 : 2_500));
+            // The server may then read its state before the step, and respond after it.
+            later(0, 1, agent::probeNow);
+        }
+    }
+
+    /**
+     * The last complete probe shows a replica as disconnected, just as a sealed replica is. The replica then reconnects, becomes the
+     * only one to acknowledge writes, and the primary dies. A failover that trusts the old position loses those writes.
+     */
+    private void staleReplicaPosition(SimServer replica, SimServer primary) {
+        world.timeline.note(
+                "compound: " + replica.name + " acknowledges more than its probes show, and the primary dies");
+        replica.loseConnection();
+        replica.group.agent(replica.name).probeNow();
+        later(3, 6, () -> inject(replica, chance.millis(800, 2_400)));
+        for (SimServer other : replica.group.servers) {
+            if (other != replica && other != primary && chance.percent(80)) {
+                world.network.slow(primary.name, other.name, chance.millis(200, 900));
+            }
+        }
+        later(150, 600, () -> faults.kill(primary));
+        later(900, 1_500, () -> replica.group.servers.forEach(other -> world.network.heal(primary.name, other.name)));
+    }
+
+    /** A switchover to a lagging replica starts while the primary's probes show an old position, which that replica has reached. */
+    private void stalePrimaryPosition(SimServer replica, SimServer primary) {
+        world.timeline.note("compound: " + primary.name + " commits more than its probes show, and is drained");
+        inject(primary, chance.millis(500, 2_000));
+        later(0, 100, () -> world.network.slow(primary.name, replica.name, chance.millis(50, 400)));
+        later(
+                100,
+                300,
+                () -> world.command(new Command.Promote(primary.group.name, replica.name, false, "operator", "test")));
+        later(900, 1_500, () -> world.network.heal(primary.name, replica.name));
+    }
+
+    private void inject(SimServer server, long nanos) {
+        Kind kind = Kind.values()[chance.below(Kind.values().length)];
+        world.count("fault-probe-" + kind);
+        world.timeline.note("probes of " + server.name + ": " + kind + " for " + nanos / 1_000_000 + " ms");
+        server.probeFault = new Fault(kind, world.timeline.now() + nanos);
+    }
+
+    private void later(int fromMillis, int toMillis, Runnable action) {
+        world.timeline.after(chance.millis(fromMillis, toMillis), () -> {
+            if (!world.calm) {
+                action.run();
+            }
+        });
+    }
+}
