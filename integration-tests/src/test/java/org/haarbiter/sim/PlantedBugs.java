@@ -191,9 +191,13 @@ final class PlantedBugs {
     static void rewrite(List<Found> found) throws IOException {
         TreeMap<String, Long> seeds = lastSeeds();
         seeds.keySet().retainAll(all().stream().map(Bug::story).toList());
-        found.stream()
-                .filter(f -> f.invariant() != null)
-                .forEach(f -> seeds.put(f.bug().story(), f.seed()));
+        for (Found result : found) {
+            if (result.invariant() == null) {
+                seeds.remove(result.bug().story());
+            } else {
+                seeds.put(result.bug().story(), result.seed());
+            }
+        }
         List<String> lines = new ArrayList<>();
         seeds.forEach((story, seed) -> lines.add(seed + " " + story));
         Files.write(LAST_SEEDS, lines);
