@@ -4,7 +4,7 @@ import {button} from './act.js';
 import {answer, me, picture} from './answers.js';
 import {draw, filter, give, old} from './app.js';
 import {links} from './share.js';
-import {STATES, ago, count, course, given, groupPath, moment, problems, rank, sitePath, span, stateOf, told, took, waiting} from './words.js';
+import {STATES, ago, count, course, given, groupPath, moment, problems, rank, sitePath, span, stateOf, told, waiting, withoutWrites} from './words.js';
 
 const ROW = 32;
 const ROWS_IN_SIGHT = 16;
@@ -98,7 +98,7 @@ const lastSwitch = one => html`<li>
   ${moment(one.startedWallMillis)}
   <a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>
   <span>${course(one)}</span>
-  <span class="number ${one.outcome === 'under-way' ? 'state switching' : ''}">${one.outcome === 'under-way' ? `➜ ${span(Math.max(0, picture().data.wallMillis - one.startedWallMillis))}` : took(one)}</span>
+  <span class="number ${one.outcome === 'under-way' ? 'state switching' : ''}">${one.outcome === 'under-way' ? `➜ ${span(Math.max(0, picture().data.wallMillis - (one.outage?.startedAtMillis ?? one.startedWallMillis)))}` : withoutWrites(one)}</span>
   <span class="cause">${one.cause}</span></li>`;
 
 /** Gives a cell its address and title when it is pointed at. A browser takes longer for a thousand links than for the rest of the page. @param {any[]} here */
@@ -167,7 +167,7 @@ export function fleet() {
         ${unwell.slice(0, MOST_NEEDY).map(needy)}
         ${unwell.length ? nothing : html`<li class="soft">Nothing.</li>`}
         ${unwell.length > MOST_NEEDY ? html`<li class="soft">${unwell.slice(MOST_NEEDY).flat().length} more stand first in the table below.</li>` : nothing}</ul></section>
-      <section><h2>Under way and last switches</h2><ul class="list switches">
+      <section><h2>Latest switches, and their time without writes</h2><ul class="list switches">
         ${begun.map(group => html`<li><span class="state switching">➜</span><a href=${pathOf(group)}>${group.name}</a><span>is switching</span></li>`)}
         ${switches.slice(0, MOST_NEEDY - begun.length).map(lastSwitch)}
         ${log.data && !switches.length && !begun.length ? html`<li class="soft">None yet.</li>` : nothing}</ul></section>

@@ -5,7 +5,7 @@ import {answer, picture} from './answers.js';
 import {dated} from './app.js';
 import {groupNames} from './names.js';
 import {links} from './share.js';
-import {advises, ago, course, groupLink, groupPath, moment, narrow, problems, span, stateOf, table, told, took, waiting} from './words.js';
+import {advises, ago, course, groupLink, groupPath, moment, narrow, outageText, problems, span, stateOf, table, told, waiting, withoutWrites} from './words.js';
 
 const COLUMN = 250;
 const WIDE = 220;
@@ -98,7 +98,7 @@ function settings({name, settings: {policy, classes}, durability}) {
 
 /** @param {string} name @param {any} log */
 const switches = (name, log) => html`<h2>Switches</h2><ul class="list switches">${log?.switches.map(each => html`<li>${moment(each.startedWallMillis, 'day')}
-  <a href=${groupPath(name, 'switches', each.epoch)}>${each.kind}</a><span>${course(each)}</span><span class="number">${took(each)}</span></li>`)}</ul>`;
+  <a href=${groupPath(name, 'switches', each.epoch)}>${each.kind}</a><span>${course(each)}</span><span class="number">${withoutWrites(each)}</span></li>`)}</ul>`;
 
 /** A name that no group has: the nearest names, and the log of a group that was forgotten. @param {string} name @param {any} log */
 function unknown(name, log) {
@@ -134,7 +134,7 @@ export function group(name) {
     ${members(one)}
     <div class="two">
       <section><h2>What it could bear now</h2><ul class="list">
-        <li>${proved ? `last proved ${ago(proved.wallMillis, nowMillis)}, in ${span(proved.durationMillis)}` : 'no switch of the last year proves that another member can take over'}</li>
+        <li>${proved ? `last proved ${ago(proved.wallMillis, nowMillis)}, with ${outageText(proved.outage)}` : 'no switch of the last year proves that another member can take over'}</li>
         ${why?.protectionFindings.map(each => html`<li>${told(each)}</li>`)}</ul></section>
       <section>${switches(name, log)}<h2>DNS names</h2>${groupNames(one.names)}${one.settings ? settings(one) : nothing}</section></div>
     <details><summary>What each rule says now</summary>

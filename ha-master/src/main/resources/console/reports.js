@@ -4,7 +4,7 @@ import {button} from './act.js';
 import {answer, picture} from './answers.js';
 import {filter} from './app.js';
 import {csv, saveButton} from './share.js';
-import {MOST_ROWS, PHASES, ago, count, course, given, groupLink, groupPath, leftOut, moment, span, table, waiting} from './words.js';
+import {MOST_ROWS, OUTAGE_HEADS, PHASES, ago, bounded, count, course, given, groupLink, groupPath, leftOut, moment, outageCells, span, table, waiting} from './words.js';
 
 const DAY_MILLIS = 86_400_000;
 const DAYS = [1, 7, 30, 90, 365];
@@ -22,8 +22,8 @@ const nines = part => part >= 1 ? 'all' : (Math.floor(-Math.log10(1 - part) * 10
 const share = (some, all) => !some ? 'No group' : some === all ? 'Every group' : `${some} of ${all} groups`;
 
 /** @param {string} title @param {any[]} lines @param {(name: string) => any} show */
-const availability = (title, lines, show) => html`<h2>${title}</h2>${table(title, ['Name', '#Time with writes', '#Nines', '#Without writes', '#Failures', '#Planned', '#Longest'],
-  lines.map(line => [show(line.name), `${(Math.floor(line.availability * 1e7) / 1e5).toFixed(5)} %`, nines(line.availability), span(line.downMillis), line.failures, line.planned, span(line.longestMillis)]))}`;
+const availability = (title, lines, show) => html`<h2>${title}</h2>${table(title, ['Name', '#Without writes', '#Time with writes', '#Nines', '#Failures', '#Planned', '#Longest'],
+  lines.map(line => [show(line.name), bounded(line.downMillis, line.lowerBound), `${(Math.floor(line.availability * 1e7) / 1e5).toFixed(5)} %`, nines(line.availability), line.failures, line.planned, span(line.longestMillis)]))}`;
 
 /** How available groups were. */
 export function reports() {
@@ -41,12 +41,12 @@ export function reports() {
       <p class="acts">${DAYS.map(each => html`<a class="choice" aria-current=${each === days ? 'true' : nothing} href="/console/reports?days=${each}">${period(each)}</a>`)} ${saveButton('CSV', 'availability.csv', () => csv(rows()))}</p></div>
     ${groups.length ? html`<p class="summary">${share(groups.length - worst.length, groups.length)} took writes all the time.</p>` : nothing}
     ${sites.length > 1 ? availability('Sites', sites, name => name) : nothing}
-    ${phases.length ? html`<h2>Where the time of switches went</h2>${table('Phases', ['Phase', '#Switches', '#Median', '#Longest'],
-      phases.toSorted((a, b) => ORDER.indexOf(a.name) - ORDER.indexOf(b.name)).map(phase => [PHASES[phase.name] ?? phase.name.replaceAll('_', ' '), phase.count, span(phase.medianMillis), span(phase.longestMillis)]))}` : nothing}
     ${worst.length ? availability('Groups, the worst first', worst.slice(0, MOST_ROWS), groupLink) : nothing}${leftOut(worst.length, 'the CSV has all')}
-    ${outages.length ? html`<h2>Times without writes</h2>${table('Outages', ['Began (UTC)', 'Group', 'Switch', '#Lasted', 'By', '~Why'], outages.slice(0, MOST_ROWS).map(one => [
-      moment(one.startMillis, 'day'), one.group, html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${course(one)}</a>`, `${span(one.durationMillis)}${one.over ? '' : ', goes on'}`, one.by, one.cause]), true)}` : nothing}
-    ${leftOut(outages.length, 'hactl report')}`;
+    ${outages.length ? html`<h2>Times without writes</h2>${table('Outages', ['Began (UTC)', 'Group', ...OUTAGE_HEADS, 'Switch', 'By', '~Why'], outages.slice(0, MOST_ROWS).map(one => [
+      moment(one.outage.startedAtMillis, 'day'), one.group, ...outageCells(one), html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${course(one)}</a>${one.over ? '' : ', ongoing'}`, one.by, one.cause]), true)}` : nothing}
+    ${leftOut(outages.length, 'hactl report')}
+    ${phases.length ? html`<h2>Where the time of switches went</h2>${table('Phases', ['Phase', '#Switches', '#Median', '#Longest'],
+      phases.toSorted((a, b) => ORDER.indexOf(a.name) - ORDER.indexOf(b.name)).map(phase => [PHASES[phase.name] ?? phase.name.replaceAll('_', ' '), phase.count, span(phase.medianMillis), span(phase.longestMillis)]))}` : nothing}`;
 }
 
 /** When each group last proved that another member can take over. */
@@ -58,11 +58,11 @@ export function drills() {
   const never = all.filter(group => !group.proved).length;
   const found = all.filter(group => group.name.toLowerCase().includes(given('find').toLowerCase()));
   const row = ({name, epoch, proved, drills: allowed}) => [groupLink(name), proved ? ago(proved.wallMillis, status.wallMillis) : html`<span class="state degraded">▲ never</span>`,
-    proved ? html`<a href=${groupPath(name, 'switches', proved.epoch)}>${course(proved)}</a>` : '–', span(proved?.durationMillis ?? -1),
+    ...outageCells(proved ?? {}), proved ? html`<a href=${groupPath(name, 'switches', proved.epoch)}>${course(proved)}</a>` : '–',
     !proved ? '–' : proved.drill ? 'a drill' : proved.kind === 'switchover' ? 'a planned switch' : 'in earnest', allowed,
     html`${allowed === 'none' ? nothing : button('drill', {group: name})}${allowed === 'kill' ? button('drill-kill', {group: name, epoch}) : nothing}`];
   return html`<h1>${never && never < all.length ? `${share(never, all.length)} ${never === 1 ? "hasn't" : "haven't"}` : `${never ? 'No' : 'Every'} group has`} switched within a year</h1>
     <p class="summary">A recent switch proves that a group can switch. The oldest proof stands first.</p>
     ${filter('Filter by name', found.length, all.length)}
-    ${table('Proofs', ['Group', 'Last proved', 'Switch', '#Took', 'How', 'Drills allowed', 'Acts'], found.slice(0, MOST_ROWS).map(row))}${leftOut(found.length, 'the filter finds them')}`;
+    ${table('Proofs', ['Group', 'Last proved', ...OUTAGE_HEADS, 'Switch', 'How', 'Drills allowed', 'Acts'], found.slice(0, MOST_ROWS).map(row))}${leftOut(found.length, 'the filter finds them')}`;
 }

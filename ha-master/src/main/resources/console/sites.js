@@ -15,11 +15,11 @@ export function sitePlan(site, state) {
   const [able, stay] = [all.filter(move => !move.problem), all.filter(move => move.problem)];
   if (!all.length) return html`<p class="summary">No group has to be moved.</p>`;
   const moved = new Set(able.map(move => move.group));
-  const before = (picture().data?.groups ?? []).filter(group => moved.has(group.name) && group.proved?.kind === 'switchover').map(group => group.proved.durationMillis);
+  const before = (picture().data?.groups ?? []).filter(group => moved.has(group.name) && group.proved?.kind === 'switchover').map(group => group.proved.outage.totalMillis);
   const first = able.filter(move => move.priority === able[0].priority);
   return html`<ul class="plain plan">
     <li><b>${count(able.length, 'group')} would move</b>${able.length ? ': ' : ''}${[...Map.groupBy(able, move => move.toSite)].map(([to, moves]) => `${moves.length} to ${to}`).join(', ')}</li>
-    ${before.length ? html`<li>Their last planned switches took ${span(Math.min(...before))} to ${span(Math.max(...before))} each.</li>` : nothing}
+    ${before.length ? html`<li>Their last switchovers paused writes for ${span(Math.min(...before))} to ${span(Math.max(...before))} each.</li>` : nothing}
     ${first.length < able.length ? html`<li>Priority ${first[0].priority} goes first: ${count(first.length, 'group')}.</li>` : nothing}
     <li>${stay.length ? html`<b class="state degraded">▲ ${stay.length} can't</b>: ${stay.slice(0, MOST_NAMED).map(move => `${move.group} (${move.problem})`).join(', ')}${stay.length > MOST_NAMED ? ', …' : ''}` : 'None would stay behind.'}</li></ul>`;
 }

@@ -5,7 +5,7 @@ import {button} from './act.js';
 import {answer, picture} from './answers.js';
 import {groupNames} from './names.js';
 import {address, copyButton, links} from './share.js';
-import {PHASES, advises, course, groupLink, iso, moment, narrow, span, table, waiting} from './words.js';
+import {PHASES, advises, course, groupLink, iso, moment, narrow, outageText, span, table, waiting, withoutWrites} from './words.js';
 
 /** The timeline's width, where its bars begin, and the room for the last one's length. A phone has no column of beginnings. */
 const DESK = {wide: 920, left: 230, right: 70};
@@ -22,7 +22,13 @@ function bars(one, now) {
     ? one.timeline.map(phase => ({...phase, name: PHASES[phase.name] ?? phase.name}))
     : steps.slice(1).map((event, i) => ({name: event.kind.replaceAll('-', ' '), fromMillis: since(steps[i].wallMillis), toMillis: since(event.wallMillis)}));
   const end = all.at(-1)?.toMillis ?? 0;
-  return now ? [...all, {name: `➜ ${now.phase}`, fromMillis: end, toMillis: end + now.phaseMillis}] : all;
+  if (now) all.push({name: `➜ ${now.phase}`, fromMillis: end, toMillis: end + now.phaseMillis});
+  if (one.outage?.detectionMillis == null) return all;
+  // A switch that supersedes another begins later than the end of detection.
+  const detected = one.outage.detectionMillis;
+  const began = Math.max(detected, one.startedWallMillis - one.outage.startedAtMillis);
+  return [{name: 'detection', fromMillis: 0, toMillis: detected}, ...began > detected ? [{name: 'earlier attempts', fromMillis: detected, toMillis: began}] : [],
+    ...all.map(bar => ({name: bar.name, fromMillis: began + bar.fromMillis, toMillis: began + bar.toMillis}))];
 }
 
 /** @param {{name: string, fromMillis: number, toMillis: number}[]} all */
@@ -45,10 +51,14 @@ function timeline(all) {
 }
 
 /** @param {any} one */
-const ending = one => `${one.kind}, ${one.outcome}${one.durationMillis < 0 ? '' : ` after ${span(one.durationMillis)}`}`;
+const ending = one => `${one.kind}${one.drill ? ' (drill)' : ''}, ${one.outcome}`;
+
+/** @param {any} one */
+const outage = ({outage, outcome}) => !outage ? '' : outage.totalMillis != null ? `${outageText(outage)}. `
+  : `No writes since ${iso(outage.startedAtMillis).slice(11, 19)} UTC${outage.lowerBound ? ' or earlier' : ''}${outcome === 'superseded' ? '; a later switch continues this outage' : ''}. `;
 
 /** What can be read out on a call. @param {any} one */
-const sentence = one => `${course(one)}${one.durationMillis < 0 ? ` (${one.outcome})` : ` after ${span(one.durationMillis)}`}, because: ${one.cause}.`
+const sentence = one => `${outage(one)}${course(one)}${one.outcome === 'completed' ? '' : ` (${one.outcome})`}, because: ${one.cause}.`
   + (one.dataLossAccepted ? ' An operator accepted that acknowledged writes may be lost.' : '') + (one.proof ? ` Acknowledged writes: ${one.proof}.` : '');
 
 /** What people and servers have said is text in a ticket, whatever is in it. @param {string} text */
@@ -81,14 +91,14 @@ export function oneSwitch(group, epoch) {
   const about = {group, epoch: one.epoch};
   return html`
     <p class="crumbs">${groupLink(group)} / switch ${epoch}</p>
-    <h1>${course(one)} <small>${ending(one)}</small></h1>
+    <h1>${course(one)}${one.outage?.totalMillis == null ? '' : `: ${withoutWrites(one)} without writes`} <small>${ending(one)}</small></h1>
     <p class="summary">${sentence(one)}</p>
-    ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${line.proved ? ` The switch before took ${span(line.proved.durationMillis)}.` : ''}</p>` : nothing}
-    <dl><dt>When</dt><dd>${moment(one.startedWallMillis, 'day')} UTC</dd><dt>Decided by</dt><dd>${one.by}</dd><dt>DNS</dt><dd>${one.names}</dd></dl>
+    ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${line.proved ? ` The previous switch: ${outageText(line.proved.outage)}.` : ''}</p>` : nothing}
+    <dl><dt>When</dt><dd>${moment(one.startedWallMillis, 'day')} UTC</dd><dt>Decided by</dt><dd>${one.by}</dd><dt>DNS</dt><dd>${one.names}${one.outage?.dnsDelayMillis ? `, confirmed ${span(one.outage.dnsDelayMillis)} after writes resumed` : ''}</dd></dl>
     <p class="acts">${copyButton('Copy as Markdown', () => markdown(one))} ${line ? button('note', about) : nothing}
       ${advises(why?.protectionFindings ?? [], `ack ${group}`) ? button('ack', about) : nothing}${links({group})}</p>
     ${timeline(bars(one, running))}
-    ${one.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="soft">Clients still wrote while the candidate caught up. The time of the switch counts from its start.</p>` : nothing}
+    ${one.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="soft">Clients still wrote while the candidate caught up. That time is not part of the write pause.</p>` : nothing}
     <div class="two">
       ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence), true)}</section>` : nothing}
       ${now?.names.wanted.length ? html`<section><h2>DNS now, server by server</h2>${groupNames(now.names)}</section>` : nothing}</div>

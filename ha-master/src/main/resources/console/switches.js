@@ -4,7 +4,7 @@ import {html, nothing} from './lit-html.js';
 import {answer} from './answers.js';
 import {give} from './app.js';
 import {csv, saveButton} from './share.js';
-import {count, given, groupLink, groupPath, iso, moment, span, table, took} from './words.js';
+import {OUTAGE_HEADS, count, given, groupLink, groupPath, iso, moment, outageCells, outageText, table} from './words.js';
 
 const FILTERS = {group: 'Group', member: 'Member', by: 'By (rule or operator)', kind: 'How'};
 const TIMES = {since: 'Since (UTC)', until: 'Until (UTC)'};
@@ -13,11 +13,11 @@ const MOST_EVENTS = 20;
 const HOUR_MILLIS = 3_600_000;
 /** A storm is at least so many switches of one kind, each within so many ms of the next. */
 const STORM = {least: 5, gapMillis: 2_000};
-const HEADS = ['When (UTC)', 'Group', 'From', 'To', 'How', '#Took', 'DNS', 'By', '~Why'];
+const HEADS = ['When (UTC)', 'Group', ...OUTAGE_HEADS, 'From', 'To', 'How', 'DNS', 'By', '~Why'];
 
 /** @param {string} title @param {any[]} all */
 const list = (title, all) => table(title, HEADS, all.map(one => [moment(one.startedWallMillis, 'day'), html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>`,
-  one.from || '–', one.to || '?', one.kind, took(one), one.names, one.by, one.cause]), true);
+  ...outageCells(one), one.from || '–', one.to || '?', one.drill ? `${one.kind} (drill)` : one.kind, one.names, one.by, one.cause]), true);
 
 /** Cuts the log into storms, and the stretches between them. @param {any[]} all newest first */
 function stretches(all) {
@@ -37,10 +37,10 @@ function stretches(all) {
 /** @param {any[]} all */
 function storm(all) {
   const first = all.at(-1);
-  const end = Math.max(...all.map(one => one.startedWallMillis + Math.max(0, one.durationMillis)));
+  const worst = all.map(one => one.outage).filter(outage => outage?.totalMillis != null).sort((a, b) => b.totalMillis - a.totalMillis)[0];
   const open = all.filter(one => one.outcome === 'under-way').length;
   const sites = [...new Set(all.map(one => one.site))];
-  return html`<details class="storm"><summary>${moment(first.startedWallMillis, 'day')} · ${sites.length === 1 && sites[0] ? `site ${sites[0]}, ` : ''}${count(all.length, first.kind)} in ${span(end - first.startedWallMillis)}${open ? `, ${open} under way` : ''}</summary>
+  return html`<details class="storm"><summary>${moment(first.startedWallMillis, 'day')} · ${sites.length === 1 && sites[0] ? `site ${sites[0]}, ` : ''}${count(all.length, first.kind)}${worst ? `, the worst ${outageText(worst)}` : ''}${open ? `, ${open} under way` : ''}</summary>
     ${list(`Storm at log index ${first.events[0].index}`, all)}</details>`;
 }
 
@@ -58,8 +58,9 @@ export function switches() {
   const others = all.filter(one => one.kind !== 'adoption').length - failovers;
   const made = [failovers && count(failovers, 'failover'), others && count(others, `${failovers ? 'other ' : ''}switch`, `${failovers ? 'other ' : ''}switches`)].filter(Boolean).join(' and ');
   const box = (name, title, type) => html`<label>${title} <input type=${type} .value=${given(name)} @change=${event => give(name, event.target.value.trim())}></label>`;
-  const rows = () => [['began', 'group', 'epoch', 'from', 'to', 'kind', 'outcome', 'duration_ms', 'dns', 'by', 'cause'],
-    ...all.map(one => [iso(one.startedWallMillis), one.group, one.epoch, one.from, one.to, one.kind, one.outcome, one.durationMillis, one.names, one.by, one.cause])];
+  const rows = () => [['began', 'group', 'outage_ms', 'detection_ms', 'failover_ms', 'lower_bound', 'epoch', 'from', 'to', 'kind', 'outcome', 'dns', 'by', 'cause'],
+    ...all.map(one => [iso(one.startedWallMillis), one.group, ...['totalMillis', 'detectionMillis', 'failoverMillis', 'lowerBound'].map(part => one.outage?.[part] ?? ''),
+      one.epoch, one.from, one.to, one.kind, one.outcome, one.names, one.by, one.cause])];
   return html`<div class="title"><h1>${!asked.data ? 'Switches' : `${more && made ? 'The newest ' : ''}${made || 'No switch'}`}
       ${cutWallMillis && !more ? html`<small>since ${moment(cutWallMillis, 'day')} UTC; <a href=${earlier(cutWallMillis)}>read an hour further back</a></small>` : nothing}</h1>
       <p class="acts">${saveButton('CSV', 'switches.csv', () => csv(rows()))} ${saveButton('JSON', 'switches.json', () => JSON.stringify(all, null, 2))}</p></div>

@@ -14,8 +14,8 @@ const RANKS = Object.keys(STATES);
 
 /** The phases of a switch, in their order. */
 export const PHASES = {
-  notice_to_decision: 'failure judged', prepared: 'candidate caught up', start_committed: 'start committed', sealed: 'replicas sealed', drained: 'primary drained',
-  choice_committed: 'choice committed', promoted: 'new primary opened', names: 'DNS served', frozen: 'without writes, in a planned switch'};
+  prepared: 'candidate caught up', start_committed: 'start committed', sealed: 'replicas sealed', drained: 'primary drained',
+  choice_committed: 'choice committed', promoted: 'new primary opened', names: 'DNS served'};
 
 /** @param {string} state */
 export const stateOf = state => STATES[state] ?? {mark: '?', one: state, many: state};
@@ -40,8 +40,21 @@ export function span(ms) {
 /** How long ago a moment was, by the clock of the answer that tells of it. @param {number} ms @param {number} nowMillis */
 export const ago = (ms, nowMillis) => nowMillis - ms < 100_000 ? `${Math.max(0, Math.round((nowMillis - ms) / 1_000))} s ago` : `${span(nowMillis - ms)} ago`;
 
-/** How long a switch took; how it stands, or has ended, where that isn't known. @param {any} one */
-export const took = one => one.durationMillis < 0 ? one.outcome : span(one.durationMillis);
+/** A part of an outage; a dash if it is unknown or does not apply. @param {number | null} ms @param {boolean} [lowerBound] */
+export const bounded = (ms, lowerBound) => ms == null ? '–' : `${lowerBound ? '≥ ' : ''}${span(ms)}`;
+
+/** A switch's time without writes; its outcome if it has not ended the outage. @param {any} one */
+export const withoutWrites = ({outage, outcome}) => !outage ? '–' : outage.totalMillis == null ? outcome : bounded(outage.totalMillis, outage.lowerBound);
+
+/** The columns of an outage. */
+export const OUTAGE_HEADS = ['#Without writes', '#Detection', '#Failover'];
+
+/** The cells for {@link OUTAGE_HEADS}. @param {any} one */
+export const outageCells = one => [withoutWrites(one), bounded(one.outage?.detectionMillis, one.outage?.lowerBound), bounded(one.outage?.failoverMillis)];
+
+/** An outage that has ended, as a phrase. @param {any} outage */
+export const outageText = ({totalMillis, detectionMillis, failoverMillis, lowerBound}) => `${bounded(totalMillis, lowerBound)} without writes (${
+  detectionMillis == null ? 'write pause' : `detection ${bounded(detectionMillis, lowerBound)}, failover ${span(failoverMillis)}`})`;
 
 /** From which member to which the primary moved. @param {{from: string, to: string}} one */
 export const course = one => `${one.from || 'nobody'} → ${one.to || '?'}`;

@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.admin.EventView;
 import org.haarbiter.admin.LogView;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.SwitchView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -21,7 +22,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "log",
         description = {
-            "The switch log: who or which rule, on what evidence, each step with its time, what was proved or lost.",
+            "The switch log: the time without writes, who or which rule, on what evidence, each step with its time, what was proved or lost.",
             "A list shows one line a switch, newest first; --switch, --full or --limit 1 show switches in full."
         })
 final class LogCommand extends ArbiterCommand {
@@ -221,22 +222,37 @@ final class LogCommand extends ArbiterCommand {
         }
         List<List<String>> rows = new ArrayList<>();
         for (SwitchView one : log.switches()) {
+            List<String> outage = OutageFormat.cells(one.times().outage());
             rows.add(List.of(
                     at(one.times().startedWallMillis(), DAY),
                     one.group(),
+                    outage.get(0),
+                    outage.get(1),
+                    outage.get(2),
                     Long.toString(one.epoch()),
-                    one.kind(),
+                    kind(one),
                     Paint.orDash(one.from()),
                     Paint.orDash(one.to()),
                     one.outcome(),
-                    Paint.duration(one.times().durationMillis()),
                     one.names(),
                     one.origin().by()));
         }
         if (!rows.isEmpty()) {
             out().print(hactl().paint()
                     .table(
-                            List.of("TIME", "GROUP", "EPOCH", "KIND", "FROM", "TO", "OUTCOME", "TOOK", "DNS", "BY"),
+                            List.of(
+                                    "TIME",
+                                    "GROUP",
+                                    "OUTAGE",
+                                    "DETECTION",
+                                    "FAILOVER",
+                                    "EPOCH",
+                                    "KIND",
+                                    "FROM",
+                                    "TO",
+                                    "OUTCOME",
+                                    "DNS",
+                                    "BY"),
                             rows));
         }
         if (!log.events().isEmpty()) {
@@ -252,14 +268,15 @@ final class LogCommand extends ArbiterCommand {
 
     private void printFull(SwitchView one) {
         Paint paint = hactl().paint();
-        out().println(paint.bold("Group " + one.group() + ", epoch " + one.epoch() + ": " + one.kind()
+        out().println(paint.bold("Group " + one.group() + ", epoch " + one.epoch() + ": " + kind(one)
                         + (one.from().isEmpty() ? "" : " from " + one.from())
                         + (one.to().isEmpty() ? "" : " to " + one.to()))
                 + ": " + paint.state(one.outcome())
-                + (one.times().durationMillis() < 0
-                        ? ""
-                        : " in " + Paint.duration(one.times().durationMillis()))
                 + (one.names().equals("none") ? "" : ", DNS " + paint.state(one.names())));
+        OutageView outage = one.times().outage();
+        if (outage != null) {
+            out().println("  Outage:  " + describe(outage, one.outcome()));
+        }
         out().println("  By:      " + one.origin().by());
         out().println("  Why:     " + one.origin().cause()
                 + (one.origin().trigger().isEmpty() ? "" : " (" + one.origin().trigger() + ")"));
@@ -286,12 +303,10 @@ final class LogCommand extends ArbiterCommand {
                                     || event.by().equals(one.origin().by())
                             ? ""
                             : "  (" + event.by() + ")"));
-            // What a hook wrote; of one that failed the last of it is in the text already.
-            event.details()
-                    .getOrDefault("output", "")
-                    .lines()
-                    .filter(line -> !event.text().contains(line))
-                    .forEach(line -> out().println("      | " + line));
+            // The event's message quotes a hook's output, but only the end of a long one.
+            if (!Boolean.parseBoolean(event.details().get("output_quoted"))) {
+                event.details().getOrDefault("output", "").lines().forEach(line -> out().println("      | " + line));
+            }
             Map<String, String> later = new TreeMap<>();
             event.details().forEach((name, value) -> {
                 if (name.startsWith("saw_") && !event.kind().equals("switch-started")) {
@@ -307,6 +322,23 @@ final class LogCommand extends ArbiterCommand {
                     .forEach((phase, millis) -> out().println("    " + right(phase, 20) + "  "
                             + left(String.format(Locale.ROOT, "%.1f ms", millis), 12)));
         }
+    }
+
+    private static String kind(SwitchView one) {
+        return one.kind() + (one.origin().drill() ? " (drill)" : "");
+    }
+
+    private static String describe(OutageView outage, String outcome) {
+        if (outage.totalMillis() == null) {
+            return "no writes since " + at(outage.startedAtMillis(), MOMENT)
+                    + (outage.lowerBound() ? " or earlier" : "")
+                    + (outcome.equals("superseded") ? "; a later switch continues this outage" : "");
+        }
+        Long dnsDelay = outage.dnsDelayMillis();
+        return OutageFormat.summary(outage)
+                + (dnsDelay == null || dnsDelay == 0
+                        ? ""
+                        : "; DNS was confirmed " + Paint.duration(dnsDelay) + " later");
     }
 
     private static String cut(String evidence) {

@@ -36,6 +36,7 @@ final class RehearsalMain {
              "names": {"state": "served", "wanted": [], "servers": []},
              "group": "g", "rules": [{"rule": "PAUSED", "verdict": "passes"}],
              "switches": [{"group": "g", "epoch": 2, "kind": "failover", "outcome": "completed",
+                           "outage": {"totalMillis": 2, "detectionMillis": 1, "failoverMillis": 1},
                            "phasesMillis": {"promoted": 1.5}, "evidence": {"a": "dead"},
                            "events": [{"index": 1, "kind": "switch-started", "details": {"from": "a"}}]}]}
             """;

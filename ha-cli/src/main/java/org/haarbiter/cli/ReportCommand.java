@@ -86,12 +86,15 @@ final class ReportCommand extends ArbiterCommand {
     private static List<Part> parts(ReportView report) {
         List<List<String>> outages = new ArrayList<>();
         for (ReportView.Outage outage : report.outages()) {
+            List<String> times = OutageFormat.cells(outage.outage());
             outages.add(List.of(
-                    at(outage.startMillis()),
+                    at(outage.outage().startedAtMillis()),
                     outage.group(),
+                    times.get(0) + (outage.over() ? "" : ", ongoing"),
+                    times.get(1),
+                    times.get(2),
                     Long.toString(outage.epoch()),
                     Paint.orDash(outage.site()),
-                    Paint.duration(outage.durationMillis()) + (outage.over() ? "" : ", goes on"),
                     outage.planned() ? "planned" : "failure",
                     outage.from(),
                     Paint.orDash(outage.to()),
@@ -111,7 +114,19 @@ final class ReportCommand extends ArbiterCommand {
                 lines("Sites", "SITE", report.sites()),
                 new Part(
                         "Outages",
-                        List.of("TIME", "GROUP", "EPOCH", "SITE", "FOR", "KIND", "FROM", "TO", "BY", "WHY"),
+                        List.of(
+                                "TIME",
+                                "GROUP",
+                                "OUTAGE",
+                                "DETECTION",
+                                "FAILOVER",
+                                "EPOCH",
+                                "SITE",
+                                "KIND",
+                                "FROM",
+                                "TO",
+                                "BY",
+                                "WHY"),
                         outages),
                 new Part("Time by phase", List.of("PHASE", "SWITCHES", "MEDIAN", "LONGEST"), phases));
     }
@@ -121,15 +136,15 @@ final class ReportCommand extends ArbiterCommand {
         for (ReportView.Line line : lines) {
             rows.add(List.of(
                     Paint.orDash(line.name()),
+                    OutageFormat.duration(line.downMillis(), line.lowerBound()),
                     percent(line.availability()),
                     nines(line.availability()),
-                    Paint.duration(line.downMillis()),
                     Paint.duration(line.longestMillis()),
                     Integer.toString(line.failures()),
                     Integer.toString(line.planned())));
         }
         return new Part(
-                heading, List.of(first, "AVAILABLE", "NINES", "DOWN", "LONGEST", "FAILURES", "PLANNED SWITCHES"), rows);
+                heading, List.of(first, "DOWN", "AVAILABLE", "NINES", "LONGEST", "FAILURES", "PLANNED SWITCHES"), rows);
     }
 
     /** Formats an availability in percent. It is never rounded up: 100 % means that there was no downtime. */

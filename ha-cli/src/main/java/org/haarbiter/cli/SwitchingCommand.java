@@ -1,6 +1,5 @@
 package org.haarbiter.cli;
 
-import java.util.Locale;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
@@ -10,6 +9,7 @@ import org.haarbiter.admin.EventView;
 import org.haarbiter.admin.GroupView;
 import org.haarbiter.admin.LogView;
 import org.haarbiter.admin.MemberView;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.SwitchView;
 import picocli.CommandLine.Option;
 
@@ -101,25 +101,23 @@ abstract class SwitchingCommand extends ActCommand {
             throw new CliException(ExitCode.REFUSED, givenUp(client, group));
         }
         SwitchView record = recordOf(client, group, now.epoch());
-        String took = record == null || record.times().durationMillis() < 0
-                ? ""
-                : " after " + Paint.duration(record.times().durationMillis());
+        OutageView outage = record == null ? null : record.times().outage();
+        String withoutWrites = outage == null || outage.totalMillis() == null ? "" : OutageFormat.summary(outage);
         if (!wanted.test(now.primary())) {
             throw new CliException(
                     ExitCode.REFUSED,
-                    "the switch ended otherwise: " + now.primary() + " is the primary" + took
+                    "the switch ended otherwise: " + now.primary() + " is the primary"
+                            + (withoutWrites.isEmpty() ? "" : " after " + withoutWrites)
                             + (record == null || record.events().isEmpty() ? "" : ": " + lastText(record))
                             + " (hactl log " + group
                             + " --switch " + now.epoch() + ")");
         }
         if (!hactl().forMachines()) {
-            out().println(now.primary() + " takes writes under epoch " + now.epoch() + took
-                    + (now.names().state().equals("served") ? "; every DNS server shows it" : ""));
-            Double frozen =
-                    record == null ? null : record.times().phasesMillis().get("frozen");
-            if (frozen != null) {
-                out().println(String.format(Locale.ROOT, "nobody took writes for %.0f ms", frozen));
+            if (!withoutWrites.isEmpty()) {
+                out().println(withoutWrites);
             }
+            out().println(now.primary() + " takes writes under epoch " + now.epoch()
+                    + (now.names().state().equals("served") ? "; every DNS server shows it" : ""));
             if (record != null && !record.safety().proof().isEmpty()) {
                 out().println(record.safety().proof());
             }

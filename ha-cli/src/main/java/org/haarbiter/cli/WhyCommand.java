@@ -24,8 +24,8 @@ final class WhyCommand extends ArbiterCommand {
                 ? "that a switch works wasn't proved within the last year: no other member has taken over (hactl drill "
                         + why.group() + " --reason ...)"
                 : "last proved " + Moments.shown(last.wallMillis()) + ": " + last.to() + " took over from "
-                        + last.from() + " after " + Paint.duration(last.durationMillis()) + " (" + last.kind() + ", "
-                        + last.by() + ")";
+                        + last.from() + " after " + OutageFormat.summary(last.outage()) + "; " + last.kind()
+                        + (last.drill() ? " (drill)" : "") + " by " + last.by();
     }
 
     private void print(WhyView why) {

@@ -257,7 +257,7 @@ class HactlTest {
         assertThat(report.code()).as(report.err()).isZero();
         assertThat(report.out())
                 // On a quick machine the switch took less than a millisecond, and that is "all" nines.
-                .containsPattern("orders +[\\d.]+ % +(\\d|all) .* 0 +1\n")
+                .containsPattern("orders +[\\d.]+ m?s +[\\d.]+ % +(\\d|all) .* 0 +1\n")
                 .contains("planned work");
         JsonNode json =
                 hactl("report", "orders", "--site", "north", "-o", "json").json();
@@ -390,7 +390,8 @@ class HactlTest {
                         "failover of group 'orders' from db-1 to db-3 begins",
                         "db-3 takes writes under epoch 2",
                         "lossless: 2 of 2 followers are sealed");
-        assertThat(hactl("log", "orders").out()).containsPattern("orders +2 +manual +db-1 +db-3 +completed");
+        assertThat(hactl("log", "orders").out())
+                .containsPattern("orders +[\\d.]+ m?s +\\d+ ms +[\\d.]+ m?s +2 +manual +db-1 +db-3 +completed");
 
         arbiter.server("orders/db-2").state = ServerState.HUNG;
         arbiter.server("orders/db-1").state = ServerState.HUNG;
@@ -517,7 +518,7 @@ class HactlTest {
         assertThat(hactl("log", "orders", "--switch", "2").out())
                 .contains("By:      alice@desk")
                 .contains("planned work");
-        assertThat(hactl("log").out()).containsPattern("orders +2 +\\S+ +db-1 +db-3 +completed");
+        assertThat(hactl("log").out()).containsPattern("orders +([\\d.]+ m?s) +- +\\1 +2 +\\S+ +db-1 +db-3 +completed");
     }
 
     @Test
@@ -528,7 +529,7 @@ class HactlTest {
         assertThat(result.out())
                 .contains("planned switch of group 'orders' from db-1 to db-3 begins")
                 .contains("db-3 takes writes under epoch 2")
-                .containsPattern("nobody took writes for \\d+ ms");
+                .containsPattern("\\d m?s without writes \\(write pause\\)\\Rdb-3 takes writes");
     }
 
     @Test

@@ -12,6 +12,7 @@ import org.haarbiter.admin.ErrorView;
 import org.haarbiter.admin.EventView;
 import org.haarbiter.admin.GroupSettings;
 import org.haarbiter.admin.LogView;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.PolicyChange;
 import org.haarbiter.admin.StatusView;
 import org.haarbiter.admin.SwitchView;
@@ -29,11 +30,12 @@ class RecordReaderTest {
                         2,
                         "failover",
                         "completed",
-                        new SwitchView.Origin("PRIMARY_DEAD", "rule PRIMARY_DEAD", "\"ended\" \u00e9", "north"),
+                        new SwitchView.Origin("PRIMARY_DEAD", "rule PRIMARY_DEAD", "\"ended\" \u00e9", "north", true),
                         "db-1",
                         "db-2",
                         new SwitchView.Safety(true, "", ""),
                         new SwitchView.Times(
+                                new OutageView(1, 80L, null, 80L, true, null),
                                 1_700_000_000_123L,
                                 -1,
                                 new TreeMap<>(Map.of("promoted", 1.5, "sealed", 2.0)),

@@ -3,9 +3,8 @@ package org.haarbiter.admin;
 import java.util.List;
 
 /**
- * The write availability of groups. {@code GET /v1/report?since=WALL_MILLIS&group=NAME&site=NAME}. The report counts two times from
- * the switch log. One runs from when a failure was noticed until the next primary took writes. The other is how long planned
- * switches kept writes waiting.
+ * The write availability of groups. {@code GET /v1/report?since=WALL_MILLIS&group=NAME&site=NAME}. The report adds up the outages
+ * of the switches in the switch log; see {@link OutageView}.
  *
  * @param cluster the arbiter's identity
  * @param answeredBy the master from whose switch log the report is made
@@ -42,6 +41,7 @@ public record ReportView(
      * @param failures the number of unplanned outages
      * @param planned the number of planned switches, and of switches that were given up
      * @param longestMillis the duration of the longest single outage
+     * @param lowerBound true if an outage may have been longer than stated, so that the availability may be lower
      */
     public record Line(
             String name,
@@ -50,7 +50,8 @@ public record ReportView(
             long downMillis,
             int failures,
             int planned,
-            long longestMillis) {}
+            long longestMillis,
+            boolean lowerBound) {}
 
     /**
      * A time without writes.
@@ -60,8 +61,7 @@ public record ReportView(
      * @param planned true if an operator wanted the switch, and the primary was healthy
      * @param from the primary before
      * @param to the primary after; empty while there is none
-     * @param startMillis the beginning, by the wall clock
-     * @param durationMillis the duration; up to now if the outage isn't over
+     * @param outage the whole outage, even if it began before the report's period; up to now if it isn't over
      * @param over writes are taken again
      * @param by the rule or the operator
      * @param cause the cause, as a sentence
@@ -73,8 +73,7 @@ public record ReportView(
             boolean planned,
             String from,
             String to,
-            long startMillis,
-            long durationMillis,
+            OutageView outage,
             boolean over,
             String by,
             String cause) {}

@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One switch, put together from the log's entries of one epoch of a group.
@@ -51,8 +52,9 @@ public record SwitchView(
      * @param by the rule or the operator
      * @param cause the cause, as a sentence
      * @param site the old primary's data centre; empty if the group no longer has that member
+     * @param drill true if a drill caused the switch
      */
-    public record Origin(String trigger, String by, String cause, String site) implements Inline {}
+    public record Origin(String trigger, String by, String cause, String site, boolean drill) implements Inline {}
 
     /**
      * What was kept of the data.
@@ -66,13 +68,18 @@ public record SwitchView(
     /**
      * When the switch began, and how long it took.
      *
+     * @param outage the time without writes; null for an adoption, which causes none
      * @param startedWallMillis when the switch's first entry was proposed
      * @param durationMillis the time from the first entry until the entry saying that the new primary takes writes; -1 before that
      * @param phasesMillis durations as the leader measured them, by name, in ms with fractions
      * @param timeline the measured phases in their order; empty if no leader has measured any
      */
     public record Times(
-            long startedWallMillis, long durationMillis, SortedMap<String, Double> phasesMillis, List<Span> timeline)
+            @Nullable OutageView outage,
+            long startedWallMillis,
+            long durationMillis,
+            SortedMap<String, Double> phasesMillis,
+            List<Span> timeline)
             implements Inline {
         /** Copies the phases. */
         public Times {
@@ -85,7 +92,7 @@ public record SwitchView(
      * One phase of a switch in time.
      *
      * @param name as in {@link Times#phasesMillis}
-     * @param fromMillis when the phase began, in ms since the first evidence
+     * @param fromMillis when the phase began, in ms since the first phase began
      * @param toMillis when it ended
      */
     public record Span(String name, double fromMillis, double toMillis) {}

@@ -50,7 +50,7 @@ public record WhyView(
      *
      * @param kind as in {@link SwitchView}
      * @param wallMillis when the switch began
-     * @param durationMillis the time until the new primary took writes
+     * @param outage the time without writes
      * @param drill true if a drill set the switch off
      */
     public record Proof(
@@ -60,13 +60,8 @@ public record WhyView(
             String to,
             String by,
             long wallMillis,
-            long durationMillis,
-            boolean drill) {
-        /** The same proof, given by a drill. */
-        public Proof byDrill() {
-            return new Proof(epoch, kind, from, to, by, wallMillis, durationMillis, true);
-        }
-    }
+            OutageView outage,
+            boolean drill) {}
 
     /**
      * One rule's verdict.

@@ -159,7 +159,7 @@ public final class Demo implements Callable<Integer> {
                     new ArbiterKeeper(arena),
                     new FailoverTrial.Plan(
                             fault, FailoverTrial.Client.DNS, writes(arena, waitFor), rate, 1, Duration.ZERO));
-            say("the switch, as the arbiter logged it:");
+            say("the switch and its time without writes, as the arbiter logged them:");
             show(arena, "log", Arena.GROUP, "--limit", "1");
             say("the group now:");
             show(arena, "group", "show", Arena.GROUP);

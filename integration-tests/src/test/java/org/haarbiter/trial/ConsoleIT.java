@@ -74,6 +74,7 @@ class ConsoleIT {
                 browser.click(".go");
                 browser.click(By.linkText("See how it goes"));
                 browser.await("h1", "switchover, completed");
+                browser.await("main", "without writes (write pause)");
                 browser.await("main", "Clients still wrote while the candidate caught up");
                 assertThat(Hactl.ended(arena, "log").out()).contains("a test of the console");
                 Browser.VIEWS.forEach(browser::view);

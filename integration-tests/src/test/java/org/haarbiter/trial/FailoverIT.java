@@ -6,10 +6,13 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.Objects;
 import org.haarbiter.admin.GroupView;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.SwitchView;
 import org.haarbiter.lab.DataClient;
 import org.haarbiter.lab.Privileges;
+import org.haarbiter.settings.Timing;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -108,11 +111,32 @@ class FailoverIT {
         assertThat(result.twoWritersMillis()).as("time with two writers").isZero();
         assertThat(result.to()).isNotEqualTo(result.from());
         assertThat(recorded(arena, result).outcome()).isEqualTo("completed");
+        verifyOutage(recorded(arena, result), fault);
         assertThat(arena.dns().lookUp(arena.writeName()))
                 .as("address of %s", arena.writeName())
                 .hasValue(arena.database(result.to()).address().host());
         theOldPrimaryTakesNoWrites(arena, result.from());
         return result;
+    }
+
+    /** A slower machine only makes an outage longer, so each bound here is a lower one. */
+    private static void verifyOutage(SwitchView made, Fault fault) {
+        OutageView outage = Objects.requireNonNull(made.times().outage(), "the switch has no outage");
+        System.out.println(outage);
+        assertThat(outage.failoverMillis()).isPositive();
+        if (fault == Fault.SWITCHOVER) {
+            assertThat(outage.detectionMillis()).isNull();
+            assertThat(outage.totalMillis()).isEqualTo(outage.failoverMillis());
+            return;
+        }
+        long detectionMillis = Objects.requireNonNull(outage.detectionMillis());
+        assertThat(outage.totalMillis()).isEqualTo(detectionMillis + Objects.requireNonNull(outage.failoverMillis()));
+        Timing timing = Timing.Profile.NORMAL.timing();
+        if (fault == Fault.HANG) {
+            assertThat(detectionMillis).as("detection of a hang").isGreaterThanOrEqualTo(timing.hungMillis());
+        } else if (fault == Fault.PARTITION) {
+            assertThat(detectionMillis).as("detection of a partition").isGreaterThanOrEqualTo(timing.silenceMillis());
+        }
     }
 
     private static SwitchView recorded(Arena arena, FailoverTrial.Result result) {

@@ -314,7 +314,7 @@ class OperationsIT {
     void drillsProveThatItSwitches() throws Exception {
         refused(arena, "allows no drills", "drill", GROUP, WHY);
         done(arena, "group", "set", GROUP, "--drills", "kill", WHY);
-        assertThat(done(arena, "drill", GROUP, WHY)).contains("nobody took writes for", "drill passed");
+        assertThat(done(arena, "drill", GROUP, WHY)).contains("without writes (write pause)", "drill passed");
         DatabaseServer struck = arena.database(whole(arena).primary());
         CompletableFuture<Void> supervisor = CompletableFuture.runAsync(() -> supervise(struck));
         assertThat(done(arena, "drill", GROUP, "--kill", "--yes", WHY)).contains("lossless", "drill passed");
@@ -400,7 +400,7 @@ class OperationsIT {
             return began;
         });
         SqlServer fresh = arena.group().at(written.outage().newServer());
-        assertThat(ended.join().out()).as("says how long writes were frozen").contains("nobody took writes for");
+        assertThat(ended.join().out()).as("says how long writes were frozen").contains("without writes (write pause)");
         theActIsComplete(arena, ended.join(), old, fresh);
         theHistoryIsWhole(arena, "switchover", written, fresh);
         theLogNames(arena, "switchover", reason, old, fresh);

@@ -13,6 +13,7 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
 /** Reckons from the switch log how long groups took no writes. Pure; for one report. */
@@ -27,6 +28,7 @@ final class Availability {
         int failures;
         int planned;
         long longest;
+        boolean lowerBound;
 
         void add(Cell other) {
             observed += other.observed;
@@ -34,11 +36,12 @@ final class Availability {
             failures += other.failures;
             planned += other.planned;
             longest = Math.max(longest, other.longest);
+            lowerBound |= other.lowerBound;
         }
 
         ReportView.Line line(String name) {
             double available = observed <= 0 ? 1 : 1 - Math.min(1, (double) down / observed);
-            return new ReportView.Line(name, available, observed, down, failures, planned, longest);
+            return new ReportView.Line(name, available, observed, down, failures, planned, longest, lowerBound);
         }
     }
 
@@ -108,7 +111,7 @@ final class Availability {
         String primary = firstPrimary(group, events);
         AuditEvent started = null;
         String chosen = "";
-        long downSince = -1;
+        WriteOutage ongoing = null;
         TreeMap<Long, TreeMap<String, Double>> measured = new TreeMap<>();
         for (AuditEvent event : events) {
             // Of a later entry of the same switch the same again.
@@ -125,24 +128,17 @@ final class Availability {
                     primary = event.details().getOrDefault("primary", primary);
                 }
                 case SWITCH_STARTED -> {
-                    boolean planned =
-                            event.details().getOrDefault("planned", "").equals("true");
-                    if (!planned && downSince < 0) {
-                        downSince = at;
-                    }
-                    if (started == null || downSince < 0) {
+                    // A failover that supersedes a switchover is the cause to report.
+                    if (ongoing == null || ongoing.planned()) {
                         started = event;
                     }
+                    ongoing = WriteOutage.of(event);
                     chosen = "";
                 }
                 case CANDIDATE_CHOSEN -> chosen = event.details().getOrDefault("candidate", "");
                 case SWITCH_COMPLETED -> {
-                    if (started != null) {
-                        boolean planned = downSince < 0;
-                        long begin = planned
-                                ? at - millis(event, "frozen")
-                                : downSince - millis(event, "notice_to_decision");
-                        outage(group, started, planned, primary, chosen, begin, at, true);
+                    if (started != null && ongoing != null) {
+                        outage(group, started, ongoing, primary, chosen, at, true);
                     }
                     if (!chosen.isEmpty() && !chosen.equals(primary)) {
                         cell(group, primary).observed += Math.max(0, at - Math.max(since, from));
@@ -150,7 +146,7 @@ final class Availability {
                         primary = chosen;
                     }
                     started = null;
-                    downSince = -1;
+                    ongoing = null;
                     chosen = "";
                 }
                 case SWITCH_ABANDONED -> chosen = "";
@@ -166,8 +162,8 @@ final class Availability {
         measured.values()
                 .forEach(one -> one.forEach((name, millis) ->
                         phases.computeIfAbsent(name, k -> new ArrayList<>()).add(millis)));
-        if (started != null && downSince >= 0) {
-            outage(group, started, false, primary, "", downSince, to, false);
+        if (started != null && ongoing != null) {
+            outage(group, started, ongoing, primary, "", to, false);
         }
         cell(group, primary).observed += Math.max(0, to - Math.max(since, from));
     }
@@ -183,22 +179,16 @@ final class Availability {
     }
 
     private void outage(
-            Group group,
-            AuditEvent started,
-            boolean planned,
-            String primary,
-            String next,
-            long begin,
-            long end,
-            boolean over) {
+            Group group, AuditEvent started, WriteOutage outage, String primary, String next, long end, boolean over) {
         if (end < from) {
             return;
         }
-        long millis = Math.max(0, end - Math.max(begin, from));
+        long millis = Math.min(outage.totalMillis(end), end - from);
         Cell cell = cell(group, primary);
         cell.down += millis;
         cell.longest = Math.max(cell.longest, millis);
-        if (planned) {
+        cell.lowerBound |= outage.isLowerBound(end);
+        if (outage.planned()) {
             cell.planned++;
         } else {
             cell.failures++;
@@ -208,11 +198,10 @@ final class Availability {
                     group.name(),
                     started.epoch(),
                     siteOf(group, primary),
-                    planned,
+                    outage.planned(),
                     primary,
                     next,
-                    Math.max(begin, from),
-                    millis,
+                    SwitchLog.outageView(outage, end, null),
                     over,
                     started.by(),
                     started.text()));
@@ -227,10 +216,6 @@ final class Availability {
     private static String siteOf(Group group, String member) {
         Member known = group.members().get(member);
         return known == null ? "" : known.site();
-    }
-
-    private static long millis(AuditEvent event, String phase) {
-        return Long.parseLong(event.details().getOrDefault(phase + MICROS, "0")) / 1_000;
     }
 
     private ReportView view(MasterFacts facts) {
@@ -248,7 +233,9 @@ final class Availability {
                 groups.add(whole.line(group));
             }
         });
-        outages.sort(Comparator.comparingLong(ReportView.Outage::startMillis).reversed());
+        outages.sort(
+                Comparator.comparingLong((ReportView.Outage one) -> one.outage().startedAtMillis())
+                        .reversed());
         List<ReportView.Phase> measured = new ArrayList<>();
         for (Map.Entry<String, List<Double>> phase : phases.entrySet()) {
             List<Double> sorted = new ArrayList<>(phase.getValue());

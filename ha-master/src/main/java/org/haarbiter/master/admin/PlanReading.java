@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Function;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.PlanView;
 import org.haarbiter.admin.SwitchView;
 import org.haarbiter.dns.WantedNames;
@@ -111,8 +112,12 @@ final class PlanReading {
             if (!alike || !one.outcome().equals("completed")) {
                 continue;
             }
-            Double frozen = one.times().phasesMillis().get("frozen");
-            millis.add(frozen == null ? one.times().durationMillis() : Math.round(frozen));
+            // The primary serves writes until an operator's switch begins, so there is nothing to detect.
+            OutageView outage = one.times().outage();
+            Long failoverMillis = outage == null ? null : outage.failoverMillis();
+            if (failoverMillis != null) {
+                millis.add(failoverMillis);
+            }
         }
         millis.sort(null);
         return millis;

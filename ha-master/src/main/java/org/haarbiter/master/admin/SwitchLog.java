@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.haarbiter.admin.EventView;
 import org.haarbiter.admin.LogView;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.SwitchView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
@@ -18,6 +19,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
 /** Puts the lines of the switch log together to switches: one for each epoch of a group. */
@@ -31,15 +33,8 @@ final class SwitchLog {
     /** The lines that are shown with the switch of their epoch, though they are no steps of it. */
     private static final Set<String> OF_A_SWITCH = Set.of("hook-ended", "note");
 
-    private static final List<String> PHASES = List.of(
-            "notice_to_decision",
-            "prepared",
-            "start_committed",
-            "sealed",
-            "drained",
-            "choice_committed",
-            "promoted",
-            "names");
+    private static final List<String> PHASES =
+            List.of("prepared", "start_committed", "sealed", "drained", "choice_committed", "promoted", "names");
 
     private record Key(String group, long epoch) {}
 
@@ -206,6 +201,10 @@ final class SwitchLog {
             });
         }
         Member old = group == null ? null : group.members().get(from);
+        WriteOutage outage = started == null ? null : WriteOutage.of(started);
+        if (completed != null) {
+            outage = WriteOutage.of(completed);
+        }
         AuditEvent beginning = started != null ? started : adopted;
         return new SwitchView(
                 key.group(),
@@ -216,7 +215,8 @@ final class SwitchLog {
                         detail(started, "trigger"),
                         beginning == null ? "" : beginning.by(),
                         started != null ? started.text() : detail(adopted, "evidence"),
-                        old == null ? "" : old.site()),
+                        old == null ? "" : old.site(),
+                        outage != null && outage.drill()),
                 from,
                 to,
                 new SwitchView.Safety(
@@ -224,6 +224,12 @@ final class SwitchLog {
                         detail(chosen, "proof"),
                         detail(chosen, "up_to")),
                 new SwitchView.Times(
+                        outage == null
+                                ? null
+                                : outageView(
+                                        outage,
+                                        completed == null ? null : completed.wallMillis(),
+                                        dnsDelayMillis(phases)),
                         first.wallMillis(),
                         completed == null ? -1 : Math.max(0, completed.wallMillis() - first.wallMillis()),
                         phases,
@@ -235,6 +241,28 @@ final class SwitchLog {
                         .sorted(Comparator.comparingLong(AuditEvent::index))
                         .map(SwitchLog::event)
                         .toList());
+    }
+
+    /**
+     * An outage for the API.
+     *
+     * @param endedAtMillis when a primary was writable again, by the wall clock; null if that is not known
+     */
+    static OutageView outageView(WriteOutage outage, @Nullable Long endedAtMillis, @Nullable Long dnsDelayMillis) {
+        return new OutageView(
+                outage.startedAtMillis(),
+                endedAtMillis == null ? null : outage.totalMillis(endedAtMillis),
+                outage.planned() ? null : outage.detection().millis(),
+                endedAtMillis == null ? null : outage.failoverMillis(endedAtMillis),
+                endedAtMillis == null ? outage.detection().lowerBound() : outage.isLowerBound(endedAtMillis),
+                dnsDelayMillis);
+    }
+
+    /** Both phases count from the choice of the candidate. A leader that did not see the choice logs 0 for DNS. */
+    private static @Nullable Long dnsDelayMillis(Map<String, Double> phases) {
+        Double names = phases.get("names");
+        Double promoted = phases.get("promoted");
+        return names == null || names == 0 || promoted == null ? null : Math.max(0, Math.round(names - promoted));
     }
 
     /** The phases follow each other. Only DNS is written beside the promotion, from the choice on. */

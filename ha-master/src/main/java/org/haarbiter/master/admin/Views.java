@@ -145,6 +145,7 @@ public final class Views {
             List<AuditEvent> past, ClusterState state, MasterFacts facts, String group) {
         return SwitchLog.switches(past, state, facts, group).stream()
                 .filter(one -> one.outcome().equals("completed")
+                        && one.times().outage() != null
                         && !one.from().isEmpty()
                         && !one.from().equals(one.to()))
                 .reduce((earlier, last) -> last)
@@ -155,8 +156,8 @@ public final class Views {
                         one.to(),
                         one.origin().by(),
                         one.times().startedWallMillis(),
-                        one.times().durationMillis(),
-                        one.origin().cause().contains("drill: ")))
+                        Objects.requireNonNull(one.times().outage()),
+                        one.origin().drill()))
                 .orElse(null);
     }
 

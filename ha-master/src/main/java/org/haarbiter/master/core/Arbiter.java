@@ -276,7 +276,6 @@ public final class Arbiter {
             if (group != null && !started.planned()) {
                 turns.began(group, nowNanos);
             }
-            memory.noticed(started.trigger(), listening.sinceNanos(), nowNanos);
         }
         return entry;
     }

@@ -23,7 +23,6 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Serving;
-import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.RecentLongest;
@@ -43,6 +42,7 @@ final class GroupMemory {
     private final long longWaitMillis;
 
     private final Attention attention;
+    private final WriteAvailabilityTracker writes;
     private final Voices voices = new Voices();
     private final Speechless speechless = new Speechless();
     private final TreeMap<String, Heard> heard = new TreeMap<>();
@@ -97,6 +97,7 @@ final class GroupMemory {
         this.silenceNanos = Limits.nanos(limits.silenceMillis());
         this.longWaitMillis = limits.waits().noAcknowledgerMillis() / 2;
         this.attention = new Attention(name, silenceNanos);
+        this.writes = new WriteAvailabilityTracker(silenceNanos);
     }
 
     String name() {
@@ -138,6 +139,10 @@ final class GroupMemory {
         }
         boolean goesOn = voices.goesOn(heartbeat);
         long looked = voices.heard(heartbeat, arrivedNanos);
+        Group group = adopted;
+        if (group != null) {
+            writes.agentReported(group, sighting, arrivedNanos);
+        }
         try {
             Sighting said = ofMember(sighting, arrivedNanos);
             if (said != null) {
@@ -180,6 +185,9 @@ final class GroupMemory {
         Group group = adopted;
         String member = now.sighting().member();
         heard.put(member, now);
+        if (group != null && member.equals(group.primary())) {
+            writes.primaryReported(now);
+        }
         if (group != null && member.equals(group.primary()) && now.sighting().openEpoch() == group.epoch()) {
             history.add(
                     now.lookedNanos(), now.received(), now.sighting().received().length());
@@ -266,6 +274,9 @@ final class GroupMemory {
         Group was = adopted;
         adopted = group;
         attention.news();
+        if (was == null || !was.primary().equals(group.primary())) {
+            writes.primaryChanged(nowNanos);
+        }
         if (was != null) {
             compared(was, group, nowNanos);
         }
@@ -333,6 +344,7 @@ final class GroupMemory {
     void granted(String member, Goal goal, long arrivedNanos) {
         Group group = adopted;
         granted.merge(member, arrivedNanos, Math::max);
+        writes.leaseGranted(arrivedNanos);
         if (group != null && goal.acknowledgers() < group.acknowledgersWanted()) {
             fewerAskedNanos = Math.max(fewerAskedNanos, arrivedNanos);
         }
@@ -355,22 +367,6 @@ final class GroupMemory {
         pending = entry;
         attention.news();
         times.decided(nowNanos);
-    }
-
-    /** A switch was decided on. */
-    void noticed(Trigger trigger, long listeningSinceNanos, long nowNanos) {
-        Group group = adopted;
-        Heard primary = group == null ? null : heard.get(group.primary());
-        times.noticed(
-                primary == null
-                        ? nowNanos
-                        : switch (trigger) {
-                            // A person's wish isn't noticed late, however long the primary has been as it is.
-                            case MANUAL -> nowNanos;
-                            case PRIMARY_SILENT, PRIMARY_RESET -> Math.max(primary.arrivedNanos(), listeningSinceNanos);
-                            case PRIMARY_DEAD, PRIMARY_RESTARTED, PRIMARY_HUNG, CANDIDATE_LOST, DRAIN_LOST ->
-                                Math.max(primary.since().stateNanos(), listeningSinceNanos);
-                        });
     }
 
     void proposalEnded() {
@@ -431,7 +427,8 @@ final class GroupMemory {
                 namesGone,
                 hookVeto,
                 returns.againNanos(),
-                group != null && phase instanceof Phase.Promoting ? times.until(openNanos) : times.soFar());
+                group != null && phase instanceof Phase.Promoting ? times.until(openNanos) : times.soFar(),
+                writes.detection(nowNanos));
     }
 
     /** See {@link Arbiter#goal}. */

@@ -10,28 +10,21 @@ import org.haarbiter.master.core.state.Phase;
  */
 final class SwitchTimes {
     private final TreeMap<String, String> times = new TreeMap<>();
-    private long noticedNanos;
     private long decidedNanos;
     private long startedNanos;
     private long chosenNanos;
 
-    /** The time since which writes are stopped for a planned switch; 0 if they aren't, or the time isn't known. */
-    private long frozenSinceNanos;
+    /** True if the present switch is a switchover. */
+    private boolean draining;
 
     /** Forgets the times, since another master led meanwhile. */
     void forget() {
         times.clear();
-        frozenSinceNanos = 0;
     }
 
     /** An entry is proposed. */
     void decided(long nowNanos) {
         decidedNanos = nowNanos;
-    }
-
-    /** Records when this master first learned of the switch's trigger, or last heard of a primary that fell silent. */
-    void noticed(long nanos) {
-        noticedNanos = nanos;
     }
 
     /** The group entered a phase: the entry that was decided on is committed. */
@@ -41,18 +34,17 @@ final class SwitchTimes {
             times.clear();
         } else if (phase instanceof Phase.Sealing) {
             startedNanos = nowNanos;
-            frozenSinceNanos = 0;
+            draining = false;
             times.clear();
-            time("notice_to_decision_micros", noticedNanos, decidedNanos);
             time("start_committed_micros", decidedNanos, nowNanos);
         } else if (phase instanceof Phase.Draining) {
             time("prepared_micros", startedNanos, decidedNanos);
             time("start_committed_micros", decidedNanos, nowNanos);
             startedNanos = nowNanos;
-            frozenSinceNanos = nowNanos;
+            draining = true;
         } else if (phase instanceof Phase.Promoting) {
             chosenNanos = nowNanos;
-            time(frozenSinceNanos == 0 ? "sealed_micros" : "drained_micros", startedNanos, decidedNanos);
+            time(draining ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
             time("choice_committed_micros", decidedNanos, nowNanos);
         }
     }
@@ -78,9 +70,6 @@ final class SwitchTimes {
         SortedMap<String, String> all = soFar();
         if (chosenNanos != 0) {
             all.put("promoted_micros", Long.toString((openNanos - chosenNanos) / 1_000));
-            if (frozenSinceNanos != 0) {
-                all.put("frozen_micros", Long.toString((openNanos - frozenSinceNanos) / 1_000));
-            }
         }
         return all;
     }

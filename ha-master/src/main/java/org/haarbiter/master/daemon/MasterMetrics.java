@@ -19,6 +19,7 @@ import org.haarbiter.master.core.state.EndpointShares;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.WriteOutage;
 import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
@@ -26,6 +27,7 @@ import org.haarbiter.words.Sighting;
 /** The Prometheus metrics of a master. Called on the loop's thread, except for {@link #publishedNames}. */
 final class MasterMetrics {
     private static final String SUFFIX = "_micros";
+    private static final double[] OUTAGE_BUCKETS = {0.05, 0.1, 0.25, 0.5, 1, 2, 3, 5, 10, 30, 60, 300, 1_800};
 
     private final Gauge leader;
     private final Gauge groups;
@@ -35,6 +37,8 @@ final class MasterMetrics {
     private final Gauge dnsServerBehind;
     private final Counter switches;
     private final Counter refused;
+    private final Histogram outages;
+    private final Histogram detections;
     private final Histogram phases;
     private final Histogram questions;
     private final Gauge endpointHealthy;
@@ -143,6 +147,22 @@ final class MasterMetrics {
                         "how long questions of hactl, the console and other observers held the thread that decides, each time")
                 .buckets(0.001, 0.0025, 0.005, 0.01, 0.025, 0.1)
                 .register(registry);
+        outages = Histogram.build(
+                        "ha_write_outage_seconds",
+                        "time without writes of each failover (detection included) and switchover; lower_bound is true if it may have been longer; counted by the leader")
+                .labelNames("type", "lower_bound")
+                .buckets(OUTAGE_BUCKETS)
+                .register(registry);
+        // increase() misses the first observation of a series that did not exist before, and failovers are rare.
+        for (String type : List.of("failover", "switchover")) {
+            outages.labels(type, "false");
+            outages.labels(type, "true");
+        }
+        detections = Histogram.build(
+                        "ha_write_outage_detection_seconds",
+                        "the part of a failover's time without writes that passed before the failover began; counted by the leader")
+                .buckets(OUTAGE_BUCKETS)
+                .register(registry);
         phases = Histogram.build("ha_switch_phase_seconds", "duration of each phase of a switch, as the leader saw it")
                 .labelNames("phase")
                 .buckets(0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30)
@@ -179,6 +199,10 @@ final class MasterMetrics {
         for (AuditEvent event : events) {
             switches.labels(event.group(), event.kind()).inc();
             SwitchStep step = SwitchStep.of(event);
+            WriteOutage outage = step == SwitchStep.SWITCH_COMPLETED ? WriteOutage.of(event) : null;
+            if (outage != null) {
+                observe(outage, event.wallMillis());
+            }
             if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.NAMES_PUBLISHED) {
                 for (Map.Entry<String, String> detail : event.details().entrySet()) {
                     if (detail.getKey().endsWith(SUFFIX)) {
@@ -188,6 +212,16 @@ final class MasterMetrics {
                     }
                 }
             }
+        }
+    }
+
+    private void observe(WriteOutage outage, long endedAtMillis) {
+        outages.labels(
+                        outage.planned() ? "switchover" : "failover",
+                        Boolean.toString(outage.isLowerBound(endedAtMillis)))
+                .observe(outage.totalMillis(endedAtMillis) / 1e3);
+        if (!outage.planned()) {
+            detections.observe(outage.detection().millis() / 1e3);
         }
     }
 

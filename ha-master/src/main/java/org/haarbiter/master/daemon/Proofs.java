@@ -3,10 +3,8 @@ package org.haarbiter.master.daemon;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.haarbiter.admin.WhyView;
 import org.haarbiter.master.admin.MasterFacts;
@@ -30,9 +28,6 @@ final class Proofs {
 
     /** The steps so far of each switch that is under way. */
     private final Map<String, List<AuditEvent>> underWay = new HashMap<>();
-
-    /** The groups whose primary is killed for a drill. The switch that follows looks like any failover. */
-    private final Set<String> drilled = new HashSet<>();
 
     private volatile long readIndex;
 
@@ -82,10 +77,6 @@ final class Proofs {
             proofs.remove(group);
         } else if (step == SwitchStep.SWITCH_STARTED) {
             underWay.put(group, new ArrayList<>());
-        } else if (event.kind().equals("drill-started")) {
-            drilled.add(group);
-        } else if (event.kind().equals("drill-ended")) {
-            drilled.remove(group);
         }
         List<AuditEvent> steps = underWay.get(group);
         if (steps != null && step != null) {
@@ -93,9 +84,8 @@ final class Proofs {
             if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.SWITCH_ABANDONED) {
                 WhyView.Proof proof = Views.proved(steps, state, facts, group);
                 underWay.remove(group);
-                boolean drill = drilled.remove(group);
                 if (proof != null) {
-                    proofs.put(group, drill ? proof.byDrill() : proof);
+                    proofs.put(group, proof);
                 }
             }
         }

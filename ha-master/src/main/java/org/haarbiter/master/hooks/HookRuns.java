@@ -125,6 +125,7 @@ public final class HookRuns implements AutoCloseable {
         details.put("exit_code", Integer.toString(end.exitCode()));
         details.put("millis", Long.toString(end.millis()));
         details.put("output", end.output());
+        details.put("output_quoted", Boolean.toString(lastLines.length() <= QUOTED));
         listener.record(wallMillis -> call.ran(text, details, wallMillis));
     }
 

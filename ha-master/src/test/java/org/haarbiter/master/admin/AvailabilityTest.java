@@ -9,13 +9,16 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.admin.MastersView;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.ReportView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Standing;
+import org.haarbiter.master.core.state.WriteOutage;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
 import org.junit.jupiter.api.Test;
@@ -57,8 +60,20 @@ class AvailabilityTest {
                 .applyTo(ClusterState.empty(), 1);
     }
 
+    private static WriteOutage failure(long detectionMillis, boolean lowerBound, long switchedAtMillis) {
+        return new WriteOutage(false, false, new Detection(detectionMillis, lowerBound), switchedAtMillis);
+    }
+
+    private void started(long at, long epoch, String primary, WriteOutage outage) {
+        event(at, epoch, "switch-started", outage.details(), "from", primary);
+    }
+
     private void event(long at, long epoch, String kind, String... details) {
-        TreeMap<String, String> map = new TreeMap<>();
+        event(at, epoch, kind, Map.of(), details);
+    }
+
+    private void event(long at, long epoch, String kind, Map<String, String> outage, String... details) {
+        TreeMap<String, String> map = new TreeMap<>(outage);
         for (int i = 0; i < details.length; i += 2) {
             map.put(details[i], details[i + 1]);
         }
@@ -71,27 +86,49 @@ class AvailabilityTest {
     }
 
     @Test
-    void anOutageCountsFromWhenItWasNoticedUntilWritesAreTaken() {
-        event(20_000, 2, "switch-started", "from", "db-1", "saw_db-1", "dead");
+    void outageIncludesDetection() {
+        started(20_000, 2, "db-1", failure(100, false, 20_000));
         event(20_300, 2, "candidate-chosen", "candidate", "db-2");
-        event(20_900, 2, "switch-completed", "notice_to_decision_micros", "100000", "promoted_micros", "600000");
+        event(20_900, 2, "switch-completed", "promoted_micros", "600000");
 
         ReportView report = report("");
         assertThat(report.outages()).singleElement().satisfies(outage -> {
-            assertThat(outage.startMillis()).isEqualTo(19_900);
-            assertThat(outage.durationMillis()).isEqualTo(1_000);
+            assertThat(outage.outage()).isEqualTo(new OutageView(19_900, 1_000L, 100L, 900L, false, null));
             assertThat(outage.site()).isEqualTo("north");
             assertThat(outage.to()).isEqualTo("db-2");
             assertThat(outage.planned()).isFalse();
             assertThat(outage.over()).isTrue();
         });
-        assertThat(report.groups()).containsExactly(new ReportView.Line("orders", 0.99, 100_000, 1_000, 1, 0, 1_000));
+        assertThat(report.groups())
+                .containsExactly(new ReportView.Line("orders", 0.99, 100_000, 1_000, 1, 0, 1_000, false));
         assertThat(report.sites())
                 .extracting(ReportView.Line::name, ReportView.Line::observedMillis, ReportView.Line::downMillis)
                 .containsExactly(tuple("north", 20_900L, 1_000L), tuple("south", 79_100L, 0L));
         assertThat(report.phases()).contains(new ReportView.Phase("promoted", 1, 600, 600));
         assertThat(report("south").outages()).isEmpty();
-        assertThat(report("south").groups()).containsExactly(new ReportView.Line("orders", 1, 79_100, 0, 0, 0, 0));
+        assertThat(report("south").groups())
+                .containsExactly(new ReportView.Line("orders", 1, 79_100, 0, 0, 0, 0, false));
+    }
+
+    @Test
+    void lowerBoundMarksTheGroupsDowntime() {
+        started(20_000, 2, "db-1", failure(100, true, 20_000));
+        event(20_900, 2, "switch-completed");
+        assertThat(report("").groups().get(0).lowerBound()).isTrue();
+    }
+
+    @Test
+    void clockThatWentBackwardsGivesALowerBound() {
+        started(20_000, 2, "db-1", failure(100, false, 20_000));
+        event(15_000, 2, "switch-completed");
+        assertThat(report("").outages().get(0).outage()).isEqualTo(new OutageView(19_900, 100L, 100L, 0L, true, null));
+    }
+
+    @Test
+    void onlyThePartOfAnOutageWithinThePeriodCounts() {
+        started(1_000, 2, "db-1", failure(5_000, false, 1_000));
+        event(1_200, 2, "switch-completed");
+        assertThat(report("").groups().get(0).downMillis()).isEqualTo(1_200);
     }
 
     @Test
@@ -103,15 +140,15 @@ class AvailabilityTest {
 
     @Test
     void aSwitchThatAnotherTookOverIsOneOutageAndOneThatIsUnderWayLastsUntilNow() {
-        event(20_000, 2, "switch-started", "from", "db-1");
-        event(25_000, 3, "switch-started", "from", "db-1");
+        started(20_000, 2, "db-1", failure(0, false, 20_000));
+        started(25_000, 3, "db-1", failure(0, false, 20_000));
         event(26_000, 3, "candidate-chosen", "candidate", "db-2");
         event(30_000, 3, "switch-completed");
-        event(90_000, 4, "switch-started", "from", "db-2");
+        started(90_000, 4, "db-2", failure(0, false, 90_000));
 
         ReportView report = report("");
         assertThat(report.outages())
-                .extracting(ReportView.Outage::durationMillis, ReportView.Outage::over)
+                .extracting(one -> one.outage().totalMillis(), ReportView.Outage::over)
                 .containsExactly(tuple(10_000L, false), tuple(10_000L, true));
         assertThat(report.groups().get(0).availability()).isEqualTo(0.8);
     }
@@ -120,9 +157,9 @@ class AvailabilityTest {
     void aPlannedSwitchCostsWhatWritesWaitedAndAnAdoptionNothing() {
         event(50_000, 1, "group-adopted", "primary", "db-1");
         event(50_100, 1, "switch-completed");
-        event(60_000, 2, "switch-started", "from", "db-1", "planned", "true");
+        started(60_000, 2, "db-1", new WriteOutage(true, false, Detection.NONE, 60_000));
         event(60_050, 2, "candidate-chosen", "candidate", "db-2");
-        event(60_100, 2, "switch-completed", "frozen_micros", "80000");
+        event(60_080, 2, "switch-completed");
 
         ReportView.Line line = report("").groups().get(0);
         assertThat(line.observedMillis()).isEqualTo(50_000);

@@ -16,6 +16,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Drills;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.EndpointCheck;
@@ -178,16 +179,42 @@ class StateCodecTest {
                 new FleetEntries.SiteEvacuated("north", Evacuation.Act.EVACUATE, 4, "me", "work", 8),
                 new FleetEntries.SiteResumed("north", "me", "done", 8),
                 new FleetEntries.Paused("", "me", "work on all", 9, 60_000),
-                new SwitchEntries.PreparationStarted("g", 1, "b", "c", "me", "test", 9),
+                new SwitchEntries.PreparationStarted("g", 1, "b", "c", "me", "test", true, 9),
                 new SwitchEntries.PreparationEnded("g", 1, "too far behind", 9),
                 new FleetEntries.MasterChanged(
                         "m4 (10.0.0.4:7101)", MasterChange.ADDED, "", "me", "m1's host is old", 9),
                 new FleetEntries.MasterChanged("m1 (10.0.0.1:7101)", MasterChange.STAYS, "no quorum", "me", "old", 9),
                 new SwitchEntries.SwitchStarted(
-                        "g", 1, Trigger.MANUAL, true, "b", "c", false, 0, true, "me", "test", details, 10),
+                        "g",
+                        1,
+                        Trigger.MANUAL,
+                        true,
+                        "b",
+                        "c",
+                        false,
+                        0,
+                        true,
+                        "me",
+                        "test",
+                        new Detection(1_500, true),
+                        details,
+                        10),
                 new SwitchEntries.SwitchAbandoned("g", 2, "too slow", 11),
                 new SwitchEntries.SwitchStarted(
-                        "g", 2, Trigger.PRIMARY_DEAD, false, null, null, false, 2, false, "rule", "dead", details, 12),
+                        "g",
+                        2,
+                        Trigger.PRIMARY_DEAD,
+                        false,
+                        null,
+                        null,
+                        false,
+                        2,
+                        false,
+                        "rule",
+                        "dead",
+                        new Detection(1_500, true),
+                        details,
+                        12),
                 new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
                 new SwitchEntries.CandidateChosen(
                         "g",

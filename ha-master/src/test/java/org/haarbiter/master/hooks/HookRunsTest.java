@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongFunction;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
@@ -92,6 +93,7 @@ class HookRunsTest {
                     hookAfter,
                     "rule PRIMARY_DEAD",
                     "its process has ended",
+                    Detection.NONE,
                     new TreeMap<>(),
                     1));
         }
@@ -173,7 +175,7 @@ class HookRunsTest {
     void aPreparationThatWasGivenUpHasAHookAfterItOnceTheOneBeforeItHasEnded() {
         Log log = new Log();
         log.adopt("g");
-        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", 1));
+        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", false, 1));
         HookCall before = HookCall.due(log.state().groups().values()).get(0);
         assertThat(before.environment()).containsEntry("HA_HOOK", "before").containsEntry("HA_EPOCH", "2");
         log.apply(new SwitchEntries.PreparationEnded("g", 1, "too slow", 1));
@@ -193,7 +195,7 @@ class HookRunsTest {
     void withoutHooksNothingIsKeptOnceASwitchIsOver() {
         Log log = new Log();
         log.adopt("g");
-        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", 1));
+        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", false, 1));
         log.apply(new SwitchEntries.PreparationEnded("g", 1, "too slow", 1));
         log.begin("g", false);
         assertThat(log.group("g").switches().underWay()).isNotNull();

@@ -15,6 +15,7 @@ import org.haarbiter.dns.server.RecordSet;
 import org.haarbiter.dns.server.ZoneContents;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Entry;
@@ -115,6 +116,7 @@ class ZoneOfStateTest {
                 false,
                 "rule",
                 "dead",
+                Detection.NONE,
                 new TreeMap<>(),
                 3));
         assertThat(says(sealing, "orders-rw")).containsExactly("10.0.0.1");

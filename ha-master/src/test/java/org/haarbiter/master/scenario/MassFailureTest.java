@@ -18,6 +18,8 @@ import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromiseEntries;
+import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.WriteOutage;
 import org.junit.jupiter.api.Test;
 
 /** What a leader does when many groups lose their primaries at once. */
@@ -54,6 +56,28 @@ class MassFailureTest extends TenGroups {
         says("m3", Set.of(primary(1)), 17);
         assertThat(why(1)).contains("m3 still hears a");
         assertThat(pass(STEP)).hasSize(STORMS.atOncePerSite()).doesNotContain("g1");
+    }
+
+    @Test
+    void waitForASlotCountsAsDetection() {
+        long lostAtMillis = nowMillis;
+        silenceTheNorth();
+        peers.values().forEach(Peer::loseSource);
+        pass(SILENCE + 500);
+        says("m3", Set.of(), 12);
+        pass(3_000);
+
+        List<WriteOutage> outages = state.recent().stream()
+                .filter(event -> SwitchStep.of(event) == SwitchStep.SWITCH_COMPLETED)
+                .map(WriteOutage::of)
+                .filter(Objects::nonNull)
+                .toList();
+        assertThat(outages).hasSize(NORTHERN).allSatisfy(outage -> {
+            assertThat(outage.startedAtMillis()).isEqualTo(lostAtMillis);
+            assertThat(outage.detection().lowerBound()).isFalse();
+        });
+        assertThat(outages.get(NORTHERN - 1).detection().millis())
+                .isGreaterThan(outages.get(0).detection().millis());
     }
 
     @Test

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
-            "state, detail, restart, agent, site, writable, source, receiving, applying, heard, lag, received, applied,"
+            "state, detail, restart, agent, site, writable, source, receiving, applying, probed, heard, lag, received, applied,"
                     + " accepted, sealed, fenced, open, attached, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
@@ -37,6 +37,7 @@ final class Peer {
     private long acceptedEpoch;
     private long answered;
     private long lookAnswered;
+    private boolean probed = true;
     private int process = 1;
     private boolean reached = true;
     private long lostMillis = -1;
@@ -53,6 +54,7 @@ final class Peer {
     private boolean receiving;
     private boolean applying = true;
     private long sourceHeardMillis = -1;
+    private boolean sourceLost;
     private long lagMillis;
     private String received = "a:1-100";
     private String applied = "";
@@ -175,6 +177,7 @@ final class Peer {
                 receiving = source != null;
                 sourceHeardMillis = receiving ? 0 : -1;
             }
+            case "probed" -> probed = line.yesOrNo(value, setting);
             case "receiving" -> receiving = line.yesOrNo(value, setting);
             case "applying" -> applying = line.yesOrNo(value, setting);
             case "heard" -> sourceHeardMillis = line.millis(value, "how long ago the source was heard");
@@ -271,8 +274,13 @@ final class Peer {
         answered = sequence;
     }
 
+    /** From now on the replica reports no contact with its source, whatever goal it obeys. */
+    void loseSource() {
+        sourceLost = true;
+    }
+
     Heartbeat heartbeat() {
-        if (state == ServerState.RUNNING && acceptedTerm > 0) {
+        if (state == ServerState.RUNNING && acceptedTerm > 0 && probed) {
             lookAnswered = answered;
         }
         sequence++;
@@ -307,7 +315,7 @@ final class Peer {
                                 Letters.spell(received),
                                 Letters.spell(applied.isEmpty() ? received : applied),
                                 lagMillis,
-                                sourceHeardMillis),
+                                sourceLost ? -1 : sourceHeardMillis),
                         new Sighting.Epochs(acceptedTerm, acceptedEpoch, sealed, fenced, open),
                         new Acknowledgements(attached, required, waitingMillis),
                         new Sighting.Contents(complete, rebuilding, surplus),

@@ -1,5 +1,7 @@
 package org.haarbiter.master.scenario;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -11,8 +13,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.admin.MastersView;
+import org.haarbiter.admin.OutageView;
+import org.haarbiter.admin.SwitchView;
+import org.haarbiter.master.admin.AdminBackend;
+import org.haarbiter.master.admin.AdminException;
 import org.haarbiter.master.admin.GroupLines;
 import org.haarbiter.master.admin.MasterFacts;
+import org.haarbiter.master.admin.Views;
+import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.Blocking;
@@ -65,7 +73,7 @@ final class Script {
     private static final long WALL_AT_START = 1_000_000_000_000L;
     private static final String VERBS =
             "limits, leader, deposed, cut, steady, hear, send, arrive, obey, wait, frozen, commit, fail, replay, names,"
-                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, schedule, unschedule, hook, site, downtime, why, show, problems, dns";
+                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, schedule, unschedule, hook, site, downtime, why, show, outage, restart, problems, dns";
 
     private static final MasterFacts FACTS = new MasterFacts(
             "test",
@@ -220,6 +228,8 @@ final class Script {
             }
             case "why" -> why(line);
             case "show" -> show(line);
+            case "outage" -> outage(line);
+            case "restart" -> restart(line);
             case "problems" -> problems(line);
             case "dns" -> dns(line);
             default -> throw line.wrong("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
@@ -520,9 +530,10 @@ final class Script {
             forMillis = line.number(words.get(1), "for how many ms");
             words.clear();
         }
+        boolean drillReason = words.remove("reason-says-drill");
         boolean reasoned = !words.remove("without-reason");
         String group = fleet ? "" : GROUP;
-        String reason = reasoned ? "work on the rack" : "";
+        String reason = drillReason ? "drill: only in name" : reasoned ? "work on the rack" : "";
         boolean named =
                 List.of("promote", "demote", "rebuild", "remove", "policy").contains(line.verb());
         boolean mayName = List.of("switchover", "failover").contains(line.verb());
@@ -710,6 +721,48 @@ final class Script {
                 .of(leading(line), FACTS, GROUP, nanos(), wall())
                 .problems()
                 .forEach(this::say);
+    }
+
+    /** Prints the outage of each switch as the API reports it, oldest first. */
+    private void outage(Line line) {
+        line.atMost(0);
+        AdminBackend.LogQuery all = new AdminBackend.LogQuery(GROUP, 0, 100, 0, 0, Long.MAX_VALUE, null, null, null);
+        List<SwitchView> switches;
+        try {
+            switches =
+                    new ArrayList<>(Views.log(state.recent(), state, FACTS, all).switches());
+        } catch (AdminException e) {
+            throw line.wrong("the log can't be read: " + e.getMessage());
+        }
+        Collections.reverse(switches);
+        for (SwitchView one : switches) {
+            OutageView outage = one.times().outage();
+            say("epoch " + one.epoch() + ", " + one.kind() + (one.origin().drill() ? " (drill)" : "") + ", "
+                    + one.outcome() + ": "
+                    + (outage == null
+                            ? "no outage"
+                            : "total " + outage.totalMillis() + ", detection " + outage.detectionMillis()
+                                    + ", failover " + outage.failoverMillis()
+                                    + (outage.lowerBound() ? ", lower bound" : "")));
+        }
+    }
+
+    /** A master restarts as a follower, and knows only what its snapshot says. */
+    private void restart(Line line) {
+        String name = master(line);
+        line.atMost(1);
+        if (masters.get(name) == leader) {
+            depose();
+        }
+        StateCodec codec = new StateCodec();
+        try {
+            state = codec.state(codec.state(state));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        Arbiter restarted = new Arbiter(limits, Masters.ALONE, nanos());
+        restarted.applied(state, nanos());
+        masters.put(name, restarted);
     }
 
     private void say(Explanation one) {

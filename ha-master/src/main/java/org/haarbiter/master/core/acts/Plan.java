@@ -11,6 +11,7 @@ import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.PlannedSwitch;
 import org.haarbiter.master.core.rules.Preference;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -139,6 +140,7 @@ public record Plan(
                         false,
                         BY,
                         BY,
+                        Detection.NONE,
                         nothing,
                         view.wallMillis()),
                 new SwitchEntries.CandidateChosen(

@@ -271,7 +271,10 @@ final class SwitchCommands {
         }
         String reason = "drill: " + command.reason();
         if (!command.kill()) {
-            return PlannedSwitch.check(view, null, command.by(), reason);
+            Outcome switchover = PlannedSwitch.check(view, null, command.by(), reason);
+            return switchover.entry() instanceof SwitchEntries.PreparationStarted preparation
+                    ? Outcome.accepted(preparation.asDrill(), switchover.sentence())
+                    : switchover;
         }
         String turn = view.moves().turn();
         String unready = turn != null
@@ -329,6 +332,7 @@ final class SwitchCommands {
                         view.limits().hooks().after(),
                         command.by(),
                         command.reason(),
+                        view.remembered().detection(),
                         view.evidence(),
                         view.wallMillis()),
                 "failover of group '" + group.name() + "' from " + group.primary()

@@ -2,6 +2,7 @@ package org.haarbiter.master.core.hearing;
 
 import java.util.SortedMap;
 import java.util.SortedSet;
+import org.haarbiter.master.core.state.Detection;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  *     hook ends
  * @param againNanos from when on each member that has come back before may do so again
  * @param times durations of the present switch so far, for the log
+ * @param detection how long the primary has not served writes, for the log entry of a failover that begins now
  */
 public record Remembered(
         SortedMap<String, Long> grantedNanos,
@@ -33,4 +35,5 @@ public record Remembered(
         SortedSet<String> namesGone,
         @Nullable String hookVeto,
         SortedMap<String, Long> againNanos,
-        SortedMap<String, String> times) {}
+        SortedMap<String, String> times,
+        Detection detection) {}

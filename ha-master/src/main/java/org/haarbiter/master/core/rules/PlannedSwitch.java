@@ -118,7 +118,7 @@ public final class PlannedSwitch {
                         .findFirst()
                         .orElse(null);
         return new SwitchEntries.PreparationStarted(
-                group.name(), group.epoch(), candidate, vanguard, by, reason, view.wallMillis());
+                group.name(), group.epoch(), candidate, vanguard, by, reason, false, view.wallMillis());
     }
 
     public static boolean primaryIsWell(View view, Group group) {

@@ -6,6 +6,7 @@ import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Act;
 import org.haarbiter.master.core.rules.Verdict.Hold;
 import org.haarbiter.master.core.rules.Verdict.Pass;
+import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
@@ -87,6 +88,7 @@ final class Preparation {
                         view.limits().hooks().after(),
                         preparing.by(),
                         preparing.reason(),
+                        Detection.NONE,
                         view.evidence(),
                         view.wallMillis()),
                 group.primary() + " is drained now: " + evidence);

@@ -69,6 +69,7 @@ final class Start {
                         view.limits().hooks().after(),
                         "rule " + trigger.name(),
                         cause,
+                        view.remembered().detection(),
                         view.evidence(),
                         view.wallMillis()),
                 cause);

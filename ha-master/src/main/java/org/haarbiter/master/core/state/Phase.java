@@ -31,8 +31,10 @@ public sealed interface Phase {
      * @param vanguard the replica that goes over to the candidate; null if the primary can't spare a replica
      * @param by who asked for the switch
      * @param reason why the switch was asked for
+     * @param drill true if the switchover is a drill
      */
-    record Preparing(String candidate, @Nullable String vanguard, String by, String reason) implements Phase {}
+    record Preparing(String candidate, @Nullable String vanguard, String by, String reason, boolean drill)
+            implements Phase {}
 
     /**
      * A planned switch: the primary refuses new writes and still feeds its replicas, until one has everything.

@@ -75,6 +75,7 @@ public final class SwitchEntries {
      * A person wants a planned switch. The primary writes on under its epoch while the candidate catches up.
      *
      * @param vanguard the replica that goes over to the candidate beforehand; null for none
+     * @param drill true if the switchover is a drill
      */
     @Entry.Kind("preparation-started")
     public record PreparationStarted(
@@ -84,8 +85,14 @@ public final class SwitchEntries {
             @Nullable String vanguard,
             String by,
             String reason,
+            boolean drill,
             long wallMillis)
             implements AtEpoch {
+        /** The same switchover, as a drill. */
+        public PreparationStarted asDrill() {
+            return new PreparationStarted(group, epoch, candidate, vanguard, by, reason, true, wallMillis);
+        }
+
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group present = steady(state, group, epoch);
@@ -106,7 +113,7 @@ public final class SwitchEntries {
             Switches.Switch prepared = new Switches.Switch(
                     index, epoch + 1, true, false, false, present.primary(), candidate, by, reason, false, null);
             return state.with(
-                    present.withPhase(new Phase.Preparing(candidate, vanguard, by, reason))
+                    present.withPhase(new Phase.Preparing(candidate, vanguard, by, reason, drill))
                             .withOrders(orders)
                             .withSwitches(present.switches().with(prepared)),
                     event(index, this, epoch, "preparation-started", by, reason, details));
@@ -182,6 +189,7 @@ public final class SwitchEntries {
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
      * @param failovers the number of the group's automatic failovers in a row, this one included; 0 if this switch is no such
      *     failover
+     * @param detection how long the primary had served no writes; ignored if this switch supersedes another
      * @param hookAfter true if a hook must run after the switch, even if another leader completes the switch
      * @param evidence the facts that were seen; for the audit log only
      */
@@ -198,6 +206,7 @@ public final class SwitchEntries {
             boolean hookAfter,
             String by,
             String cause,
+            Detection detection,
             SortedMap<String, String> evidence,
             long wallMillis)
             implements AtEpoch {
@@ -238,6 +247,8 @@ public final class SwitchEntries {
             if (acceptDataLoss) {
                 details.put("accept_data_loss", "true");
             }
+            WriteOutage outage = outage(present);
+            details.putAll(outage.details());
             // A drill is no sign of a fault, and must not make the next failover wait.
             boolean counts = trigger.isFailover() && !(present.phase() instanceof Phase.Drilling);
             Streak streak = counts
@@ -261,8 +272,20 @@ public final class SwitchEntries {
             return state.with(
                     present.withEpoch(baseEpoch + 1, phase)
                             .withStreak(streak)
-                            .withSwitches(present.switches().begun(begun)),
+                            .withSwitches(present.switches().begun(begun).withOutage(outage)),
                     event(index, this, baseEpoch + 1, SwitchStep.SWITCH_STARTED.word(), by, cause, details));
+        }
+
+        private WriteOutage outage(Group present) {
+            WriteOutage ongoing = present.switches().outage();
+            if (ongoing != null) {
+                return ongoing.continuedAt(wallMillis);
+            }
+            // An operator's failover during a drill is no part of it, nor is a failure during a drill's preparation.
+            boolean drill = planned
+                    ? present.phase() instanceof Phase.Preparing preparing && preparing.drill()
+                    : present.phase() instanceof Phase.Drilling && trigger != Trigger.MANUAL;
+            return new WriteOutage(planned, drill, detection, wallMillis);
         }
     }
 
@@ -352,6 +375,7 @@ public final class SwitchEntries {
      * The new primary has opened writes.
      *
      * @param times durations of the phases as the leader saw them, names ending in {@code _micros}
+     * @param wallMillis when the leader learned that the primary is writable; the end of the {@link WriteOutage}
      */
     @Entry.Kind("switch-completed")
     public record SwitchCompleted(String group, long epoch, SortedMap<String, String> times, long wallMillis)
@@ -368,11 +392,18 @@ public final class SwitchEntries {
                 return state;
             }
             String sentence = present.primary() + " takes writes";
+            TreeMap<String, String> details = new TreeMap<>(times);
+            WriteOutage outage = present.switches().outage();
+            if (outage != null) {
+                details.putAll(outage.details());
+            }
             return state.with(
                     present.withPhase(new Phase.Steady())
                             .openedBy(present.primary())
-                            .withSwitches(present.switches().ended(new Switches.End(index, true, sentence))),
-                    event(index, this, epoch, SwitchStep.SWITCH_COMPLETED.word(), "arbiter", sentence, times));
+                            .withSwitches(present.switches()
+                                    .ended(new Switches.End(index, true, sentence))
+                                    .withOutage(null)),
+                    event(index, this, epoch, SwitchStep.SWITCH_COMPLETED.word(), "arbiter", sentence, details));
         }
     }
 

@@ -11,10 +11,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param list the switches, oldest first; only the last can be under way. Without hooks the list is empty, except during a
  *     switch and after a planned switch that was given up before it began
+ * @param outage the outage that a switch has begun and no writable primary has ended yet; null if there is none
  */
-public record Switches(List<Switch> list) {
+public record Switches(List<Switch> list, @Nullable WriteOutage outage) {
     /** No switches. */
-    public static final Switches NONE = new Switches(List.of());
+    public static final Switches NONE = new Switches(List.of(), null);
 
     /** The most switches that are kept; the oldest are dropped. More pile up only if a hook was taken out of the settings. */
     private static final int LIMIT = 20;
@@ -105,7 +106,7 @@ public record Switches(List<Switch> list) {
         List<Switch> kept = new ArrayList<>(list);
         kept.removeIf(one -> one.end() == null);
         kept.add(next);
-        return new Switches(kept.subList(Math.max(0, kept.size() - LIMIT), kept.size()));
+        return new Switches(kept.subList(Math.max(0, kept.size() - LIMIT), kept.size()), outage);
     }
 
     /** Begins the prepared switch, or the given switch if none was prepared. */
@@ -113,6 +114,10 @@ public record Switches(List<Switch> list) {
         Switch open = underWay();
         boolean prepared = open != null && open.planned() && !open.begun() && unprepared.planned();
         return with(open != null && prepared ? open.begun(unprepared.hookAfter()) : unprepared);
+    }
+
+    Switches withOutage(@Nullable WriteOutage other) {
+        return new Switches(list, other);
     }
 
     Switches chosen(String candidate) {
@@ -128,7 +133,7 @@ public record Switches(List<Switch> list) {
                 changed(one -> one.end() == null ? one.ended(end) : one).list());
         // The hook before a preparation may end after it, and what it did may have to be undone.
         kept.removeIf(one -> !one.hookAfter() && (one.begun() || end.completed()));
-        return new Switches(kept);
+        return new Switches(kept, outage);
     }
 
     /**
@@ -139,10 +144,11 @@ public record Switches(List<Switch> list) {
     Switches hookRan(long index) {
         List<Switch> left = new ArrayList<>(list);
         left.removeIf(one -> one.end() != null && one.end().index() == index);
-        return new Switches(left).changed(one -> one.index() == index && !one.begun() ? one.withHookAfter() : one);
+        return new Switches(left, outage)
+                .changed(one -> one.index() == index && !one.begun() ? one.withHookAfter() : one);
     }
 
     private Switches changed(UnaryOperator<Switch> change) {
-        return new Switches(list.stream().map(change).toList());
+        return new Switches(list.stream().map(change).toList(), outage);
     }
 }

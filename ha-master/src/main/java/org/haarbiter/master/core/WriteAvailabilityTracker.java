@@ -1,0 +1,123 @@
+package org.haarbiter.master.core;
+
+import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.Limits;
+import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.words.ServerState;
+import org.haarbiter.words.Sighting;
+
+/**
+ * Tracks the last moment at which a group's primary is known to have served writes. Every master tracks it, so that a new leader
+ * knows when an outage began that started before its election. The result is only reported; no decision depends on it. Confined to
+ * the arbiter's thread.
+ */
+final class WriteAvailabilityTracker {
+    private static final long NEVER = Long.MIN_VALUE / 2;
+
+    /** The heartbeat timeout. A shorter gap between heartbeats or probes is normal. */
+    private final long timeoutNanos;
+
+    private long servedNanos;
+
+    /** True if writes may have stopped before {@link #servedNanos}. */
+    private boolean lowerBound = true;
+
+    /** True if the primary's newest report says that it serves no writes. */
+    private boolean stopped;
+
+    private long primaryReportNanos = NEVER;
+    private long anyReportNanos = NEVER;
+    private long leaseGrantedNanos = NEVER;
+
+    WriteAvailabilityTracker(long timeoutNanos) {
+        this.timeoutNanos = timeoutNanos;
+    }
+
+    /** Starts again for a new primary, of which nothing is known yet. */
+    void primaryChanged(long nowNanos) {
+        stopped = false;
+        primaryReportNanos = NEVER;
+        leaseGrantedNanos = NEVER;
+        mayHaveServedUntil(nowNanos);
+    }
+
+    /** Records that this master, as leader, answered the primary's heartbeat that had arrived at this time. */
+    void leaseGranted(long arrivedNanos) {
+        leaseGrantedNanos = arrivedNanos;
+    }
+
+    /** Takes the report of any agent of the group. For the primary's, call this before {@link #primaryReported}. */
+    void agentReported(Group group, Sighting report, long arrivedNanos) {
+        if (arrivedNanos - anyReportNanos >= timeoutNanos) {
+            // This master was down, paused or cut off from the whole group.
+            mayHaveServedUntil(arrivedNanos);
+        }
+        anyReportNanos = arrivedNanos;
+        // A primary can serve writes for hours without a heartbeat: its agent is dead, or holds a lease from its peers.
+        long contactNanos = contactNanos(group, report, arrivedNanos);
+        if (contactNanos - primaryReportNanos >= timeoutNanos && contactNanos > servedNanos) {
+            mayHaveServedUntil(contactNanos);
+        }
+    }
+
+    /** The last sign of life of the primary that this report contains; {@link #NEVER} if there is none. */
+    private static long contactNanos(Group group, Sighting report, long arrivedNanos) {
+        if (report.member().equals(group.primary())) {
+            return report.node() != null && serves(report) ? arrivedNanos : NEVER;
+        }
+        long askedMillis = report.peering().askedMillis();
+        long asked = askedMillis < 0 ? NEVER : arrivedNanos - Limits.nanos(askedMillis);
+        boolean replicates = report.receiving()
+                && !group.positionKind().streamed()
+                && group.primaryMember().address().equals(report.source())
+                && report.sourceHeardMillis() >= 0;
+        return replicates ? Math.max(asked, arrivedNanos - Limits.nanos(report.sourceHeardMillis())) : asked;
+    }
+
+    private void mayHaveServedUntil(long nanos) {
+        if (!stopped) {
+            servedNanos = nanos;
+            lowerBound = true;
+        }
+    }
+
+    /** Takes a report on the primary. */
+    void primaryReported(Heard primary) {
+        Sighting report = primary.sighting();
+        long arrivedNanos = primary.arrivedNanos();
+        // An agent reports an exit or a fence at once, so writes stopped now and not at the previous heartbeat.
+        boolean servedUntilNow = serves(report) || (!stopped && arrivedNanos - primaryReportNanos < timeoutNanos);
+        boolean unknown = report.state() == ServerState.UNKNOWN;
+        if (unknown) {
+            mayHaveServedUntil(arrivedNanos);
+        } else if (servedUntilNow) {
+            // Until a probe times out, heartbeats repeat the previous result. The time of the last successful probe is
+            // derived from the leader's responses, so it is only valid while this master sends them.
+            boolean probeStalled = primary.lookedNanos() != Long.MIN_VALUE
+                    && arrivedNanos - leaseGrantedNanos < timeoutNanos
+                    && arrivedNanos - primary.lookedNanos() >= timeoutNanos;
+            servedNanos = probeStalled ? primary.lookedNanos() : arrivedNanos;
+            // A hang that no stalled probe dates, such as that of a disk, began at an unknown time.
+            lowerBound = !probeStalled && report.state() == ServerState.HUNG;
+            long blockedNanos = Limits.nanos(report.waitingMillis());
+            if (blockedNanos >= timeoutNanos) {
+                servedNanos = Math.min(servedNanos, arrivedNanos - blockedNanos);
+            }
+        }
+        stopped = unknown ? stopped : !serves(report);
+        primaryReportNanos = unknown ? NEVER : arrivedNanos;
+    }
+
+    private static boolean serves(Sighting report) {
+        return report.state() == ServerState.RUNNING && report.writable();
+    }
+
+    /** The detection time of a failover that is decided now. */
+    Detection detection(long nowNanos) {
+        long nanos = Math.max(0, nowNanos - servedNanos);
+        // The timeout is at least three heartbeat intervals. An operator can fail over from a healthy primary.
+        boolean healthy = !stopped && !lowerBound && nanos <= timeoutNanos / 3;
+        return healthy ? Detection.NONE : new Detection(nanos / 1_000_000, lowerBound);
+    }
+}

@@ -1,0 +1,63 @@
+package org.haarbiter.master.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.prometheus.client.CollectorRegistry;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.WriteOutage;
+import org.junit.jupiter.api.Test;
+
+class MasterMetricsTest {
+    private final CollectorRegistry registry = new CollectorRegistry();
+    private final MasterMetrics metrics = new MasterMetrics(registry);
+
+    /** Applies the events of a switch that begins at 10 s and completes 250 ms later. */
+    private void applySwitch(SortedMap<String, String> details, boolean leads) {
+        List<AuditEvent> events = List.of(
+                new AuditEvent(1, 10_000, "g", 2, SwitchStep.SWITCH_STARTED.word(), "rule", "", details),
+                new AuditEvent(2, 10_250, "g", 2, SwitchStep.SWITCH_COMPLETED.word(), "arbiter", "", details));
+        metrics.applied(ClusterState.empty(), ClusterState.empty(), events, leads);
+    }
+
+    private static SortedMap<String, String> failover(boolean lowerBound) {
+        return new WriteOutage(false, false, new Detection(1_500, lowerBound), 10_000).details();
+    }
+
+    private Double outage(String suffix, String type, String lowerBound) {
+        return registry.getSampleValue(
+                "ha_write_outage_seconds_" + suffix,
+                new String[] {"type", "lower_bound"},
+                new String[] {type, lowerBound});
+    }
+
+    @Test
+    void leaderCountsEachOutageOnceByTypeAndAccuracy() {
+        applySwitch(failover(false), true);
+        applySwitch(failover(true), true);
+        applySwitch(new WriteOutage(true, false, Detection.NONE, 10_000).details(), true);
+
+        assertThat(outage("count", "failover", "false")).isEqualTo(1);
+        assertThat(outage("sum", "failover", "false")).isEqualTo(1.75);
+        assertThat(outage("count", "failover", "true")).isEqualTo(1);
+        assertThat(outage("sum", "switchover", "false")).isEqualTo(0.25);
+        assertThat(registry.getSampleValue("ha_write_outage_detection_seconds_count"))
+                .isEqualTo(2);
+        assertThat(registry.getSampleValue("ha_write_outage_detection_seconds_sum"))
+                .isEqualTo(3);
+    }
+
+    @Test
+    void followersLogReplayAndAdoptionsCountNothing() {
+        applySwitch(failover(false), false);
+        applySwitch(new TreeMap<>(), true);
+
+        assertThat(outage("count", "failover", "false")).isZero();
+        assertThat(outage("count", "switchover", "false")).isZero();
+    }
+}
