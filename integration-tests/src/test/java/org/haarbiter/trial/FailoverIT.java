@@ -107,6 +107,9 @@ class FailoverIT {
                 new ArbiterKeeper(arena),
                 new FailoverTrial.Plan(fault, FailoverTrial.Client.DNS, client, rate, firstId, Duration.ZERO));
         System.out.println(result);
+        assertThat(result.outageMillis())
+                .as("the outage, which is infinite if the primary was replaced before the fault")
+                .isFinite();
         assertThat(result.lost()).as("acknowledged writes lost").isZero();
         assertThat(result.twoWritersMillis()).as("time with two writers").isZero();
         assertThat(result.to()).isNotEqualTo(result.from());
