@@ -337,6 +337,7 @@ final class SimAgent extends SimProcess {
     private final class Running {
         final AgentCore core;
         final Step step;
+        final int agentLife = life();
         final int serverLife = server.life();
         final long began = clock();
         final long deadline;
@@ -361,10 +362,9 @@ final class SimAgent extends SimProcess {
             boolean mayProbe = step instanceof Step.Seal || (probe != null && step instanceof Step.Drain);
             boolean looks = mayProbe && problem == null && server.answers() && chance.percent(70);
             Observation after = !looks ? null : probe == null ? server.look() : probe.observeInCommand();
-            int inLife = life();
             timeline.after(
                     chance.millis(0, 1),
-                    () -> arrive(inLife, () -> {
+                    () -> arrive(agentLife, () -> {
                         world.timeline.note("step of " + server.name + " ended: "
                                 + step.getClass().getSimpleName() + " epoch " + step.epoch()
                                 + (problem == null ? "" : ": " + problem));
