@@ -1,5 +1,6 @@
 package org.haarbiter.sim;
 
+import java.util.List;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.state.Group;
@@ -22,6 +23,8 @@ final class ProbeFaults {
 
     /** A fault of one server, which lasts until the given time of the timeline. */
     record Fault(Kind kind, long endNanos) {}
+
+    private static final List<Kind> KINDS = List.of(Kind.values());
 
     private final World world;
     private final Faults faults;
@@ -101,7 +104,7 @@ final class ProbeFaults {
     }
 
     private void inject(SimServer server, long nanos) {
-        Kind kind = Kind.values()[chance.below(Kind.values().length)];
+        Kind kind = KINDS.get(chance.below(KINDS.size()));
         world.count("fault-probe-" + kind);
         world.timeline.note("probes of " + server.name + ": " + kind + " for " + nanos / 1_000_000 + " ms");
         server.probeFault = new Fault(kind, world.timeline.now() + nanos);
