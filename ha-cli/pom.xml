@@ -33,6 +33,8 @@
   <build>
     <resources>
       <resource><directory>src/main/resources</directory><filtering>true</filtering></resource>
+      <!-- The source of hactl explain. -->
+      <resource><directory>../docs</directory><includes><include>troubleshooting.md</include></includes></resource>
     </resources>
     <plugins>
       <!--

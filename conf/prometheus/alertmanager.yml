@@ -28,7 +28,7 @@ inhibit_rules:
     target_matchers: [alertname=~"ArbiterGroup.*|ArbiterSwitch.*|ArbiterMember.*|ArbiterCannotFailOver"]
   # A lost site is one message, not one for each of its groups.
   - source_matchers: [alertname="ArbiterMassFailure"]
-    target_matchers: [alertname=~"ArbiterGroupWithoutPrimary|ArbiterMember.*|ArbiterAgent.*"]
+    target_matchers: [alertname=~"ArbiterGroupWithoutPrimary|ArbiterCriticalProblem|ArbiterMember.*|ArbiterAgent.*"]
   - source_matchers: [alertname="ArbiterGroupWithoutPrimary"]
     target_matchers: [alertname=~"ArbiterCannotFailOver|ArbiterDnsPending"]
     equal: [group]

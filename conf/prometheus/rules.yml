@@ -1,4 +1,4 @@
-# Alerts on what masters and agents export: docs/metrics.md. What each means and what to do: the heading of docs/failures.md that runbook_url
+# Alerts on what masters and agents export: docs/metrics.md. What each means and what to do: the heading of docs/troubleshooting.md that runbook_url
 # names, and 'hactl status'. Expects the jobs ha-master and ha-agent of prometheus.yml beside this file. rules_test.yml tests each alert:
 #   promtool test rules rules_test.yml
 groups:
@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: "No master leads, or two say so"
           description: "{{ $value }} masters say that they lead (must be 1), so no switch can happen. Primaries go on while their replicas' agents permit it. Ask 'hactl status'."
-          runbook_url: "docs/failures.md#no-master-answers"
+          runbook_url: "docs/troubleshooting.md#no-master-answers"
       - alert: ArbiterMasterDown
         expr: up{job="ha-master"} == 0
         for: 30s
@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: "Master {{ $labels.instance }} doesn't answer"
           description: "Prometheus can't read its metrics. The other masters go on while they are a majority: with three, one more must not be lost. Ask 'hactl status'."
-          runbook_url: "docs/failures.md#a-master-is-unreachable"
+          runbook_url: "docs/troubleshooting.md#master_unreachable"
       - alert: ArbiterAgentDown
         expr: up{job="ha-agent"} == 0 unless on (instance) (last_over_time(ha_server_writable[1d]) and on (group, member) ha_member_downtime == 1)
         for: 30s
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: "Agent {{ $labels.instance }} doesn't answer"
           description: "Prometheus can't read its metrics. An agent's death isn't its server's, but a primary without an agent can't renew its permission. See the journal of ha-agent on its host."
-          runbook_url: "docs/failures.md#an-agent-has-died-or-stands-still"
+          runbook_url: "docs/troubleshooting.md#agent_unreachable"
       - alert: ArbiterMembersUnheard
         expr: max(ha_members_unheard) > 0
         for: 1m
@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: "The leader doesn't hear {{ $value }} member(s)"
           description: "Their agents are silent or cut off from the leader. Ask 'hactl status'."
-          runbook_url: "docs/failures.md#an-agent-has-died-or-stands-still"
+          runbook_url: "docs/troubleshooting.md#agent_unreachable"
       - alert: ArbiterGroupWithoutPrimary
         expr: max by (group) (ha_group_writable) == 0
         for: 10s
@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: "{{ $labels.group }} has no primary that takes writes"
           description: "The leader hears of no primary of {{ $labels.group }} that is open for writes. Ask 'hactl why {{ $labels.group }}'."
-          runbook_url: "docs/failures.md#a-group-has-no-primary-that-takes-writes"
+          runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
       - alert: ArbiterSwitchStuck
         expr: max(ha_groups{state="switching"}) > 0
         for: 1m
@@ -51,21 +51,21 @@ groups:
         annotations:
           summary: "A switch gets nowhere"
           description: "{{ $value }} group(s) have been switching for a minute. Ask 'hactl status', then 'hactl why GROUP'."
-          runbook_url: "docs/failures.md#a-group-has-no-primary-that-takes-writes"
+          runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
       - alert: ArbiterGroupSwitched
         expr: max by (group) (changes(ha_group_epoch[5m])) > 0
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.group }} was switched"
           description: "The epoch of {{ $labels.group }} grew within the last 5 minutes: a failover, a switchover or a person's promotion. 'hactl log {{ $labels.group }}' tells why, and on what evidence."
-          runbook_url: "docs/failures.md#a-group-was-switched"
+          runbook_url: "docs/troubleshooting.md#a-group-was-switched"
       - alert: ArbiterGroupGoesToAndFro
         expr: max by (group) (changes(ha_group_epoch[15m])) > 2
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.group }} goes to and fro"
           description: "It was switched {{ $value }} times within 15 minutes. See 'hactl log {{ $labels.group }}'."
-          runbook_url: "docs/failures.md#a-group-doesnt-fail-over-again"
+          runbook_url: "docs/troubleshooting.md#failover_cooldown"
       - alert: ArbiterCannotFailOver
         expr: max by (group) (ha_group_candidates) == 0
         for: 1m
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: "No replica of {{ $labels.group }} could take over"
           description: "No electable replica is heard, runs and has whole data. If the primary is lost now, {{ $labels.group }} stays without one. Ask 'hactl why {{ $labels.group }}'."
-          runbook_url: "docs/failures.md#no-replica-could-take-over"
+          runbook_url: "docs/troubleshooting.md#no_eligible_candidate"
       - alert: ArbiterGroupNotAdopted
         expr: max(ha_groups{state="not-adopted"}) > 0
         for: 1m
@@ -81,14 +81,14 @@ groups:
         annotations:
           summary: "{{ $value }} group(s) aren't adopted"
           description: "Nothing protects a group that isn't adopted. Ask 'hactl status', then 'hactl why GROUP'."
-          runbook_url: "docs/failures.md#two-servers-are-writable-or-nobody-knows-who-the-primary-is"
+          runbook_url: "docs/troubleshooting.md#group_not_adopted"
       - alert: ArbiterMassFailure
         expr: max(ha_leader_doubts) == 1
         labels: {severity: critical}
         annotations:
           summary: "Many primaries fell silent at once"
           description: "A site is lost, or the leader is cut off: it asks the other masters before it acts. Ask 'hactl status'."
-          runbook_url: "docs/failures.md#many-primaries-fall-silent-at-once"
+          runbook_url: "docs/troubleshooting.md#mass_failure_suspected"
       - alert: ArbiterSwitchesWait
         expr: max(ha_switches_waiting) > 0
         for: 1m
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "{{ $value }} group(s) wait for their turn to switch"
           description: "So many primaries are lost that groups switch in turn, by priority. Ask 'hactl status'."
-          runbook_url: "docs/failures.md#many-primaries-fall-silent-at-once"
+          runbook_url: "docs/troubleshooting.md#switches_queued"
       - alert: ArbiterTwoWriters
         expr: sum by (group) (ha_server_writable) > 1
         for: 5s
@@ -104,7 +104,7 @@ groups:
         annotations:
           summary: "{{ $value }} servers of {{ $labels.group }} take writes"
           description: "Only one may. Ask 'hactl status' at once."
-          runbook_url: "docs/failures.md#two-servers-are-writable-or-nobody-knows-who-the-primary-is"
+          runbook_url: "docs/troubleshooting.md#split_brain"
       - alert: ArbiterMemberDown
         expr: max by (group, member) (ha_member_up) == 0 unless on (group, member) ha_member_downtime == 1
         for: 30s
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.group }} is down"
           description: "Its server doesn't answer its agent, or its agent isn't heard. Ask 'hactl status'."
-          runbook_url: "docs/failures.md#a-server-has-ended"
+          runbook_url: "docs/troubleshooting.md#server_down"
       - alert: ArbiterServerIll
         expr: max by (group, member, state) (ha_server_state{state=~"hung|refusing|unknown"}) == 1 unless on (group, member) ha_member_downtime == 1
         for: 30s
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.group }} is {{ $labels.state }}"
           description: "hung: it doesn't answer, its disk may hang. refusing: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
-          runbook_url: "docs/failures.md#the-disk-is-full-or-hangs"
+          runbook_url: "docs/troubleshooting.md#the-disk-is-full-or-hangs"
       - alert: ArbiterReplicaDoesntReceive
         expr: ha_replication_receiving == 0 and on (group, member) ha_server_writable == 0 and on (group, member) ha_server_state{state="running"} == 1 unless on (group, member) ha_member_downtime == 1
         for: 1m
@@ -128,7 +128,7 @@ groups:
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.group }} receives nothing"
           description: "It runs, takes no writes, and has no input from a source. Ask 'hactl why {{ $labels.group }}'."
-          runbook_url: "docs/failures.md#no-replica-could-take-over"
+          runbook_url: "docs/troubleshooting.md#replication_receiver_stopped"
       - alert: ArbiterReplicaLags
         expr: ha_replication_lag_seconds > 30 unless on (group, member) ha_member_downtime == 1
         for: 1m
@@ -136,15 +136,24 @@ groups:
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.group }} is {{ $value }} s behind"
           description: "What a replica hasn't applied delays its promotion. See what its server does."
-          runbook_url: "docs/failures.md#a-replica-lags"
+          runbook_url: "docs/troubleshooting.md#replication_lag_high"
       - alert: ArbiterProblems
-        expr: ha_problems > 0 unless on (group, member) ha_member_downtime == 1
+        expr: max by (group, member, code) (ha_agent_problems{severity!="info"}) > 0 unless on (group, member) ha_member_downtime == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.member }} of {{ $labels.group }} has something for you"
-          description: "Its agent has {{ $value }} sentence(s) for an operator: ask 'hactl status'."
-          runbook_url: "docs/failures.md#what-you-see-what-happens-what-to-do"
+          summary: "{{ $labels.member }} of {{ $labels.group }} has the problem {{ $labels.code }}"
+          description: "Its agent reports it. Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
+          runbook_url: "docs/troubleshooting.md#troubleshooting"
+      # A pause is deliberate. The two other codes, and a group without a writable primary, have alerts of their own.
+      - alert: ArbiterCriticalProblem
+        expr: max by (group, code) (ha_problems{severity="critical", code!~"FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED"}) > 0 unless on (group) ha_group_writable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Critical problem {{ $labels.code }}{{ if $labels.group }} in {{ $labels.group }}{{ end }}"
+          description: "Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
+          runbook_url: "docs/troubleshooting.md#troubleshooting"
       - alert: ArbiterAgentCutOff
         expr: ha_agent_masters_connected < 2
         for: 30s
@@ -152,21 +161,21 @@ groups:
         annotations:
           summary: "Agent {{ $labels.instance }} reaches {{ $value }} master(s)"
           description: "Fewer than two: with none, its server is fenced when its permission ends."
-          runbook_url: "docs/failures.md#two-sites-dont-hear-each-other-a-third-hears-both"
+          runbook_url: "docs/troubleshooting.md#two-sites-dont-hear-each-other-a-third-hears-both"
       - alert: ArbiterHeartbeatsRefused
         expr: increase(ha_heartbeats_refused_total[1m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Master {{ $labels.instance }} refuses heartbeats"
           description: "Two agents use one name, or one changed its address. 'hactl status' names it."
-          runbook_url: "docs/failures.md#two-agents-use-one-name"
+          runbook_url: "docs/troubleshooting.md#duplicate_agent"
       - alert: ArbiterHeartbeatsDropped
         expr: increase(ha_heartbeats_dropped_total[1m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Master {{ $labels.instance }} can't keep up with its agents"
           description: "It drops heartbeats: its machine is too small or too busy."
-          runbook_url: "docs/failures.md#a-master-cant-keep-up"
+          runbook_url: "docs/troubleshooting.md#a-master-cant-keep-up"
       - alert: ArbiterAuditFailing
         expr: ha_audit_failing == 1
         for: 10s
@@ -174,7 +183,7 @@ groups:
         annotations:
           summary: "Master {{ $labels.instance }} can't write its switch log"
           description: "Its disk is full, or the file's permissions are wrong. Nothing is lost: the log keeps the newest entries and they are written once it can be. 'hactl status' names the file."
-          runbook_url: "docs/failures.md#the-switch-log-cant-be-written"
+          runbook_url: "docs/troubleshooting.md#audit_log_unwritable"
       - alert: ArbiterDnsPending
         expr: max by (group) (ha_dns_pending) == 1
         for: 10s
@@ -182,7 +191,7 @@ groups:
         annotations:
           summary: "The names of {{ $labels.group }} aren't shown everywhere"
           description: "A DNS server doesn't show them yet: clients may not find the primary. 'hactl dns' names the server."
-          runbook_url: "docs/failures.md#the-dns-server-is-down"
+          runbook_url: "docs/troubleshooting.md#dns_pending"
       - alert: ArbiterDnsServerBehind
         expr: max by (server) (ha_dns_server_groups_behind) > 0
         for: 1m
@@ -190,7 +199,7 @@ groups:
         annotations:
           summary: "The DNS server {{ $labels.server }} is behind"
           description: "It doesn't show the names of {{ $value }} group(s) as they should be, or can't be asked. 'hactl dns' names them."
-          runbook_url: "docs/failures.md#the-dns-server-is-down"
+          runbook_url: "docs/troubleshooting.md#dns_pending"
       - alert: ArbiterDnsMasterBehind
         expr: max by (zone) (ha_dns_serial) - min by (zone) (ha_dns_serial) > 0
         for: 10s
@@ -198,7 +207,7 @@ groups:
         annotations:
           summary: "A master answers for {{ $labels.zone }} from an old entry"
           description: "Its DNS server is {{ $value }} entries of the log behind the others."
-          runbook_url: "docs/failures.md#a-masters-own-dns-server-answers-servfail"
+          runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
       - alert: ArbiterDnsSecondaryBehind
         expr: max by (zone, secondary) (ha_dns_secondary_behind) == 1
         for: 1m
@@ -206,14 +215,14 @@ groups:
         annotations:
           summary: "The secondary {{ $labels.secondary }} of {{ $labels.zone }} is behind"
           description: "It doesn't acknowledge changes, so it may serve what is old."
-          runbook_url: "docs/failures.md#the-dns-server-is-down"
+          runbook_url: "docs/troubleshooting.md#dns_pending"
       - alert: ArbiterDnsServfail
         expr: sum by (instance) (increase(ha_dns_responses_total{rcode="SERVFAIL"}[1m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "The DNS server of master {{ $labels.instance }} answers SERVFAIL"
           description: "It has started, and isn't caught up with the log."
-          runbook_url: "docs/failures.md#a-masters-own-dns-server-answers-servfail"
+          runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
       - alert: ArbiterEndpointUnhealthy
         expr: max by (group, endpoint) (ha_endpoint_healthy) == 0
         for: 1m
@@ -221,7 +230,7 @@ groups:
         annotations:
           summary: "Endpoint {{ $labels.endpoint }} of {{ $labels.group }} is unhealthy"
           description: "'hactl endpoint show {{ $labels.group }}' says why."
-          runbook_url: "docs/failures.md#an-endpoint-is-unhealthy"
+          runbook_url: "docs/troubleshooting.md#endpoint_unhealthy"
       - alert: ArbiterNoHealthyEndpoint
         expr: max by (group) (ha_endpoint_healthy) == 0
         for: 10s
@@ -229,7 +238,7 @@ groups:
         annotations:
           summary: "No endpoint of {{ $labels.group }} is healthy"
           description: "Clients are sent to those that served last. 'hactl endpoint show {{ $labels.group }}' says why."
-          runbook_url: "docs/failures.md#an-endpoint-is-unhealthy"
+          runbook_url: "docs/troubleshooting.md#endpoint_unhealthy"
       - alert: ArbiterEndpointShareLimited
         expr: max by (group) (ha_endpoint_group_share_limited) == 1
         for: 1m
@@ -237,14 +246,14 @@ groups:
         annotations:
           summary: "What is left of {{ $labels.group }} can't hold its clients"
           description: "A part of them is sent elsewhere than they would go, or it is overloaded. 'hactl endpoint show {{ $labels.group }}' tells the shares."
-          runbook_url: "docs/failures.md#an-endpoint-is-unhealthy"
+          runbook_url: "docs/troubleshooting.md#endpoint_capacity_exceeded"
       - alert: ArbiterCertificateEnds
         expr: ha_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           description: "Renew its file before that: connections that begin later are refused. No restart is needed."
-          runbook_url: "docs/failures.md#a-certificate-is-refused-or-ends-soon"
+          runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
       - alert: ArbiterCertificateFilesUnusable
         expr: ha_certificate_files_unusable == 1
         for: 1m
@@ -252,11 +261,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't use its TLS files as they are now"
           description: "It goes on with those that it read before; its log says what is wrong."
-          runbook_url: "docs/failures.md#a-certificate-is-refused-or-ends-soon"
+          runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
       - alert: ArbiterRefusals
         expr: sum by (instance, port, reason) (increase(ha_refused_total[5m])) > 10
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses what comes to its port {{ $labels.port }}: {{ $labels.reason }}"
           description: "A certificate is wrong, a program asks too often, or somebody knocks. Its log names the addresses."
-          runbook_url: "docs/failures.md#a-certificate-is-refused-or-ends-soon"
+          runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"

@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               summary: "No master leads, or two say so"
               description: "0 masters say that they lead (must be 1), so no switch can happen. Primaries go on while their replicas' agents permit it. Ask 'hactl status'."
-              runbook_url: "docs/failures.md#no-master-answers"
+              runbook_url: "docs/troubleshooting.md#no-master-answers"
   - name: ArbiterWithoutLeader is quiet
     interval: 10s
     input_series:
@@ -37,7 +37,7 @@ tests:
             exp_annotations:
               summary: "Master m3 doesn't answer"
               description: "Prometheus can't read its metrics. The other masters go on while they are a majority: with three, one more must not be lost. Ask 'hactl status'."
-              runbook_url: "docs/failures.md#a-master-is-unreachable"
+              runbook_url: "docs/troubleshooting.md#master_unreachable"
   - name: ArbiterMasterDown is quiet
     interval: 10s
     input_series:
@@ -58,7 +58,7 @@ tests:
             exp_annotations:
               summary: "Agent db1 doesn't answer"
               description: "Prometheus can't read its metrics. An agent's death isn't its server's, but a primary without an agent can't renew its permission. See the journal of ha-agent on its host."
-              runbook_url: "docs/failures.md#an-agent-has-died-or-stands-still"
+              runbook_url: "docs/troubleshooting.md#agent_unreachable"
   - name: ArbiterAgentDown is quiet
     interval: 10s
     input_series:
@@ -79,7 +79,7 @@ tests:
             exp_annotations:
               summary: "The leader doesn't hear 2 member(s)"
               description: "Their agents are silent or cut off from the leader. Ask 'hactl status'."
-              runbook_url: "docs/failures.md#an-agent-has-died-or-stands-still"
+              runbook_url: "docs/troubleshooting.md#agent_unreachable"
   - name: ArbiterMembersUnheard is quiet
     interval: 10s
     input_series:
@@ -100,7 +100,7 @@ tests:
             exp_annotations:
               summary: "shop has no primary that takes writes"
               description: "The leader hears of no primary of shop that is open for writes. Ask 'hactl why shop'."
-              runbook_url: "docs/failures.md#a-group-has-no-primary-that-takes-writes"
+              runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
   - name: ArbiterGroupWithoutPrimary is quiet
     interval: 10s
     input_series:
@@ -121,7 +121,7 @@ tests:
             exp_annotations:
               summary: "A switch gets nowhere"
               description: "1 group(s) have been switching for a minute. Ask 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "docs/failures.md#a-group-has-no-primary-that-takes-writes"
+              runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
   - name: ArbiterSwitchStuck is quiet
     interval: 10s
     input_series:
@@ -142,7 +142,7 @@ tests:
             exp_annotations:
               summary: "shop was switched"
               description: "The epoch of shop grew within the last 5 minutes: a failover, a switchover or a person's promotion. 'hactl log shop' tells why, and on what evidence."
-              runbook_url: "docs/failures.md#a-group-was-switched"
+              runbook_url: "docs/troubleshooting.md#a-group-was-switched"
   - name: ArbiterGroupSwitched is quiet
     interval: 10s
     input_series:
@@ -163,7 +163,7 @@ tests:
             exp_annotations:
               summary: "shop goes to and fro"
               description: "It was switched 3 times within 15 minutes. See 'hactl log shop'."
-              runbook_url: "docs/failures.md#a-group-doesnt-fail-over-again"
+              runbook_url: "docs/troubleshooting.md#failover_cooldown"
   - name: ArbiterGroupGoesToAndFro is quiet
     interval: 10s
     input_series:
@@ -184,7 +184,7 @@ tests:
             exp_annotations:
               summary: "No replica of shop could take over"
               description: "No electable replica is heard, runs and has whole data. If the primary is lost now, shop stays without one. Ask 'hactl why shop'."
-              runbook_url: "docs/failures.md#no-replica-could-take-over"
+              runbook_url: "docs/troubleshooting.md#no_eligible_candidate"
   - name: ArbiterCannotFailOver is quiet
     interval: 10s
     input_series:
@@ -205,7 +205,7 @@ tests:
             exp_annotations:
               summary: "1 group(s) aren't adopted"
               description: "Nothing protects a group that isn't adopted. Ask 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "docs/failures.md#two-servers-are-writable-or-nobody-knows-who-the-primary-is"
+              runbook_url: "docs/troubleshooting.md#group_not_adopted"
   - name: ArbiterGroupNotAdopted is quiet
     interval: 10s
     input_series:
@@ -226,7 +226,7 @@ tests:
             exp_annotations:
               summary: "Many primaries fell silent at once"
               description: "A site is lost, or the leader is cut off: it asks the other masters before it acts. Ask 'hactl status'."
-              runbook_url: "docs/failures.md#many-primaries-fall-silent-at-once"
+              runbook_url: "docs/troubleshooting.md#mass_failure_suspected"
   - name: ArbiterMassFailure is quiet
     interval: 10s
     input_series:
@@ -247,7 +247,7 @@ tests:
             exp_annotations:
               summary: "7 group(s) wait for their turn to switch"
               description: "So many primaries are lost that groups switch in turn, by priority. Ask 'hactl status'."
-              runbook_url: "docs/failures.md#many-primaries-fall-silent-at-once"
+              runbook_url: "docs/troubleshooting.md#switches_queued"
   - name: ArbiterSwitchesWait is quiet
     interval: 10s
     input_series:
@@ -269,7 +269,7 @@ tests:
             exp_annotations:
               summary: "2 servers of shop take writes"
               description: "Only one may. Ask 'hactl status' at once."
-              runbook_url: "docs/failures.md#two-servers-are-writable-or-nobody-knows-who-the-primary-is"
+              runbook_url: "docs/troubleshooting.md#split_brain"
   - name: ArbiterTwoWriters is quiet
     interval: 10s
     input_series:
@@ -291,7 +291,7 @@ tests:
             exp_annotations:
               summary: "b of shop is down"
               description: "Its server doesn't answer its agent, or its agent isn't heard. Ask 'hactl status'."
-              runbook_url: "docs/failures.md#a-server-has-ended"
+              runbook_url: "docs/troubleshooting.md#server_down"
   - name: ArbiterMemberDown is quiet
     interval: 10s
     input_series:
@@ -312,7 +312,7 @@ tests:
             exp_annotations:
               summary: "b of shop is refusing"
               description: "hung: it doesn't answer, its disk may hang. refusing: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
-              runbook_url: "docs/failures.md#the-disk-is-full-or-hangs"
+              runbook_url: "docs/troubleshooting.md#the-disk-is-full-or-hangs"
   - name: ArbiterServerIll is quiet
     interval: 10s
     input_series:
@@ -335,7 +335,7 @@ tests:
             exp_annotations:
               summary: "b of shop receives nothing"
               description: "It runs, takes no writes, and has no input from a source. Ask 'hactl why shop'."
-              runbook_url: "docs/failures.md#no-replica-could-take-over"
+              runbook_url: "docs/troubleshooting.md#replication_receiver_stopped"
   - name: ArbiterReplicaDoesntReceive is quiet
     interval: 10s
     input_series:
@@ -358,7 +358,7 @@ tests:
             exp_annotations:
               summary: "b of shop is 45 s behind"
               description: "What a replica hasn't applied delays its promotion. See what its server does."
-              runbook_url: "docs/failures.md#a-replica-lags"
+              runbook_url: "docs/troubleshooting.md#replication_lag_high"
   - name: ArbiterReplicaLags is quiet
     interval: 10s
     input_series:
@@ -370,23 +370,54 @@ tests:
   - name: ArbiterProblems fires
     interval: 10s
     input_series:
-      - {series: 'ha_problems{group="shop", member="b"}', values: '1x30'}
+      - {series: 'ha_agent_problems{group="shop", member="b", code="DISK_FULL", severity="warning"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterProblems
         exp_alerts:
-          - exp_labels: {group: "shop", member: "b", severity: "warning"}
+          - exp_labels: {group: "shop", member: "b", code: "DISK_FULL", severity: "warning"}
             exp_annotations:
-              summary: "b of shop has something for you"
-              description: "Its agent has 1 sentence(s) for an operator: ask 'hactl status'."
-              runbook_url: "docs/failures.md#what-you-see-what-happens-what-to-do"
+              summary: "b of shop has the problem DISK_FULL"
+              description: "Its agent reports it. Run 'hactl status' for the message and 'hactl explain DISK_FULL' for the fix."
+              runbook_url: "docs/troubleshooting.md#troubleshooting"
   - name: ArbiterProblems is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_problems{group="shop", member="b"}', values: '0x30'}
+      - {series: 'ha_agent_problems{group="shop", member="b", code="MYISAM_TABLE", severity="info"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterProblems
+        exp_alerts: []
+  - name: ArbiterCriticalProblem fires
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="shop", code="WRITES_WAITING_FOR_ACKS", severity="critical", instance="m1"}', values: '1x30'}
+      - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x30'}
+      - {series: 'ha_problems{code="TLS_CERTIFICATE_REJECTED", severity="critical", instance="m2"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCriticalProblem
+        exp_alerts:
+          - exp_labels: {group: "shop", code: "WRITES_WAITING_FOR_ACKS", severity: "critical"}
+            exp_annotations:
+              summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
+              description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
+              runbook_url: "docs/troubleshooting.md#troubleshooting"
+          - exp_labels: {code: "TLS_CERTIFICATE_REJECTED", severity: "critical"}
+            exp_annotations:
+              summary: "Critical problem TLS_CERTIFICATE_REJECTED"
+              description: "Run 'hactl status' for the message and 'hactl explain TLS_CERTIFICATE_REJECTED' for the fix."
+              runbook_url: "docs/troubleshooting.md#troubleshooting"
+  - name: ArbiterCriticalProblem is quiet
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="shop", code="REPLICATION_LAG_HIGH", severity="warning"}', values: '1x30'}
+      - {series: 'ha_problems{group="shop", code="FAILOVER_PAUSED", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="cart", code="SERVER_DOWN", severity="critical"}', values: '1x30'}
+      - {series: 'ha_group_writable{group="cart"}', values: '0x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCriticalProblem
         exp_alerts: []
   - name: ArbiterAgentCutOff fires
     interval: 10s
@@ -400,7 +431,7 @@ tests:
             exp_annotations:
               summary: "Agent db1 reaches 1 master(s)"
               description: "Fewer than two: with none, its server is fenced when its permission ends."
-              runbook_url: "docs/failures.md#two-sites-dont-hear-each-other-a-third-hears-both"
+              runbook_url: "docs/troubleshooting.md#two-sites-dont-hear-each-other-a-third-hears-both"
   - name: ArbiterAgentCutOff is quiet
     interval: 10s
     input_series:
@@ -421,7 +452,7 @@ tests:
             exp_annotations:
               summary: "Master m1 refuses heartbeats"
               description: "Two agents use one name, or one changed its address. 'hactl status' names it."
-              runbook_url: "docs/failures.md#two-agents-use-one-name"
+              runbook_url: "docs/troubleshooting.md#duplicate_agent"
   - name: ArbiterHeartbeatsRefused is quiet
     interval: 10s
     input_series:
@@ -442,7 +473,7 @@ tests:
             exp_annotations:
               summary: "Master m1 can't keep up with its agents"
               description: "It drops heartbeats: its machine is too small or too busy."
-              runbook_url: "docs/failures.md#a-master-cant-keep-up"
+              runbook_url: "docs/troubleshooting.md#a-master-cant-keep-up"
   - name: ArbiterHeartbeatsDropped is quiet
     interval: 10s
     input_series:
@@ -463,7 +494,7 @@ tests:
             exp_annotations:
               summary: "Master m1 can't write its switch log"
               description: "Its disk is full, or the file's permissions are wrong. Nothing is lost: the log keeps the newest entries and they are written once it can be. 'hactl status' names the file."
-              runbook_url: "docs/failures.md#the-switch-log-cant-be-written"
+              runbook_url: "docs/troubleshooting.md#audit_log_unwritable"
   - name: ArbiterAuditFailing is quiet
     interval: 10s
     input_series:
@@ -484,7 +515,7 @@ tests:
             exp_annotations:
               summary: "The names of shop aren't shown everywhere"
               description: "A DNS server doesn't show them yet: clients may not find the primary. 'hactl dns' names the server."
-              runbook_url: "docs/failures.md#the-dns-server-is-down"
+              runbook_url: "docs/troubleshooting.md#dns_pending"
   - name: ArbiterDnsPending is quiet
     interval: 10s
     input_series:
@@ -505,7 +536,7 @@ tests:
             exp_annotations:
               summary: "The DNS server 10.0.0.53:53 is behind"
               description: "It doesn't show the names of 3 group(s) as they should be, or can't be asked. 'hactl dns' names them."
-              runbook_url: "docs/failures.md#the-dns-server-is-down"
+              runbook_url: "docs/troubleshooting.md#dns_pending"
   - name: ArbiterDnsServerBehind is quiet
     interval: 10s
     input_series:
@@ -527,7 +558,7 @@ tests:
             exp_annotations:
               summary: "A master answers for db.test from an old entry"
               description: "Its DNS server is 2 entries of the log behind the others."
-              runbook_url: "docs/failures.md#a-masters-own-dns-server-answers-servfail"
+              runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
   - name: ArbiterDnsMasterBehind is quiet
     interval: 10s
     input_series:
@@ -549,7 +580,7 @@ tests:
             exp_annotations:
               summary: "The secondary 10.0.0.53:53 of db.test is behind"
               description: "It doesn't acknowledge changes, so it may serve what is old."
-              runbook_url: "docs/failures.md#the-dns-server-is-down"
+              runbook_url: "docs/troubleshooting.md#dns_pending"
   - name: ArbiterDnsSecondaryBehind is quiet
     interval: 10s
     input_series:
@@ -570,7 +601,7 @@ tests:
             exp_annotations:
               summary: "The DNS server of master m1 answers SERVFAIL"
               description: "It has started, and isn't caught up with the log."
-              runbook_url: "docs/failures.md#a-masters-own-dns-server-answers-servfail"
+              runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
   - name: ArbiterDnsServfail is quiet
     interval: 10s
     input_series:
@@ -591,7 +622,7 @@ tests:
             exp_annotations:
               summary: "Endpoint a of web is unhealthy"
               description: "'hactl endpoint show web' says why."
-              runbook_url: "docs/failures.md#an-endpoint-is-unhealthy"
+              runbook_url: "docs/troubleshooting.md#endpoint_unhealthy"
   - name: ArbiterEndpointUnhealthy is quiet
     interval: 10s
     input_series:
@@ -613,7 +644,7 @@ tests:
             exp_annotations:
               summary: "No endpoint of web is healthy"
               description: "Clients are sent to those that served last. 'hactl endpoint show web' says why."
-              runbook_url: "docs/failures.md#an-endpoint-is-unhealthy"
+              runbook_url: "docs/troubleshooting.md#endpoint_unhealthy"
   - name: ArbiterNoHealthyEndpoint is quiet
     interval: 10s
     input_series:
@@ -635,7 +666,7 @@ tests:
             exp_annotations:
               summary: "What is left of web can't hold its clients"
               description: "A part of them is sent elsewhere than they would go, or it is overloaded. 'hactl endpoint show web' tells the shares."
-              runbook_url: "docs/failures.md#an-endpoint-is-unhealthy"
+              runbook_url: "docs/troubleshooting.md#endpoint_capacity_exceeded"
   - name: ArbiterEndpointShareLimited is quiet
     interval: 10s
     input_series:
@@ -656,7 +687,7 @@ tests:
             exp_annotations:
               summary: "A certificate of m1 ends in 10d 0h 0m 0s"
               description: "Renew its file before that: connections that begin later are refused. No restart is needed."
-              runbook_url: "docs/failures.md#a-certificate-is-refused-or-ends-soon"
+              runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
   - name: ArbiterCertificateEnds is quiet
     interval: 10s
     input_series:
@@ -677,7 +708,7 @@ tests:
             exp_annotations:
               summary: "m1 can't use its TLS files as they are now"
               description: "It goes on with those that it read before; its log says what is wrong."
-              runbook_url: "docs/failures.md#a-certificate-is-refused-or-ends-soon"
+              runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
   - name: ArbiterCertificateFilesUnusable is quiet
     interval: 10s
     input_series:
@@ -698,7 +729,7 @@ tests:
             exp_annotations:
               summary: "m1 refuses what comes to its port admin: access"
               description: "A certificate is wrong, a program asks too often, or somebody knocks. Its log names the addresses."
-              runbook_url: "docs/failures.md#a-certificate-is-refused-or-ends-soon"
+              runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
   - name: ArbiterRefusals is quiet
     interval: 10s
     input_series:
@@ -747,7 +778,7 @@ tests:
   - name: ArbiterProblems is quiet while somebody works on the member
     interval: 10s
     input_series:
-      - {series: 'ha_problems{group="shop", member="b"}', values: '1x30'}
+      - {series: 'ha_agent_problems{group="shop", member="b", code="DISK_FULL", severity="warning"}', values: '1x30'}
       - {series: 'ha_member_downtime{group="shop", member="b", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m

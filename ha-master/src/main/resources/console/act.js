@@ -58,6 +58,16 @@ function guarded(action, press, title) {
 /** A button that opens the dialog. @param {string} action @param {About} about @param {string} [title] */
 export const button = (action, about, title = ACTS[action].title) => guarded(action, () => begin(action, about), `${title} …`);
 
+/** The button for a problem's hactl command, if the console has a dialog for it. @param {{command: string}} problem @param {number} epoch */
+export function remedyButton({command}, epoch) {
+  const words = command.split(' ');
+  for (const about of [{}, {group: words[1], member: words[2]}, {site: words[2]}]) {
+    const action = ['ack', 'resume', 'end-downtime', 'fence', 'unfence', 'rebuild'].find(name => ACTS[name].hactl(about, {}).filter(Boolean).join(' ') === command);
+    if (action) return button(action, {...about, epoch});
+  }
+  return nothing;
+}
+
 /** A button for the safe direction: one click. @param {string} action @param {About} about @param {string} reason */
 export const atOnce = (action, about, reason) => guarded(action, () => send(begin(action, {...about, values: {reason}})), ACTS[action].title);
 

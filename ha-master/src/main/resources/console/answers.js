@@ -84,14 +84,6 @@ export function askAgain() {
   }
 }
 
-/** A leader or another cluster of an earlier release has only sentences. @param {any} view */
-function withFindings(view) {
-  if (view.problems) view.findings ??= view.problems.map(text => ({text}));
-  if (view.protections) view.protectionFindings ??= view.protections.map(text => ({text}));
-  if (Array.isArray(view.groups)) view.groups.forEach(withFindings);
-  return view;
-}
-
 /** @param {string} key @param {string} path @param {object | undefined} body @param {Answer} one @param {number} everyMillis */
 async function ask(key, path, body, one, everyMillis) {
   const began = performance.now();
@@ -108,7 +100,7 @@ async function ask(key, path, body, one, everyMillis) {
     // What isn't there any more, or may not be seen any more, isn't shown any more.
     if ([401, 403, 404].includes(response.status)) Object.assign(one, {data: null, at: 0});
     if (!response.ok) throw new Error(data.sentence ?? `the master answers with status ${response.status}`);
-    Object.assign(one, {data: withFindings(data), at: Date.now(), error: null, failures: 0});
+    Object.assign(one, {data, at: Date.now(), error: null, failures: 0});
   } catch (error) {
     one.failures++;
     one.error = error instanceof TypeError || error.name === 'TimeoutError' ? 'no master answers' : error.message;

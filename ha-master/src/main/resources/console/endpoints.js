@@ -29,7 +29,7 @@ function one(group) {
   };
   return html`<div class="title"><h2>${group.name}</h2><p class="acts">${set(group.name, group.settings, 'Change')}${button('remove-endpoints', {group: group.name}, 'Remove')}</p></div>
     ${table(group.name, ['Endpoint', 'Address', 'Site', 'Health', 'Since (UTC)', '#Share', ...regions.map(region => `#Of ${region}`), '~What the masters find', 'Acts'], group.endpoints.map(row))}
-    ${problems(group.findings)}`;
+    ${problems(group.problems)}`;
 }
 
 export function endpoints() {

@@ -4,7 +4,7 @@ import {button} from './act.js';
 import {answer, me, picture} from './answers.js';
 import {draw, filter, give, old} from './app.js';
 import {links} from './share.js';
-import {STATES, ago, count, course, given, groupPath, moment, problems, rank, sitePath, span, stateOf, told, waiting, withoutWrites} from './words.js';
+import {STATES, ago, count, course, given, groupPath, moment, problem, problems, rank, sitePath, span, stateOf, waiting, withoutWrites, worstFirst} from './words.js';
 
 const ROW = 32;
 const ROWS_IN_SIGHT = 16;
@@ -41,8 +41,11 @@ const clusters = (status, elsewhere) => elsewhere.length ? html`<section><h2>Clu
 
 /** The problems of the other clusters, and that one can't be seen. @param {any[]} elsewhere */
 const problemsOf = elsewhere => elsewhere.flatMap(({name, asked}) => asked.failures >= 2
-  ? [{text: `the groups of cluster ${name} are missing here: ${asked.error}`}]
-  : asked.data?.findings.map(finding => ({...finding, text: `cluster ${name}: ${finding.text}`})) ?? []);
+  ? [{code: 'ARBITER_CLUSTER_UNAVAILABLE', severity: 'critical', subject: name, message: `Its groups are missing here: ${asked.error}.`}]
+  : asked.data?.problems.map(each => within(name, each)) ?? []);
+
+/** Prefixes a problem's subject with its group or cluster. @param {string} owner @param {any} one */
+const within = (owner, one) => ({...one, subject: !one.subject || one.subject === owner ? owner : `${owner}/${one.subject}`});
 
 /** @param {any} group @param {string} text */
 const matches = (group, text) => text === group.state
@@ -73,9 +76,9 @@ const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).m
     : nothing;
 })}</ul>`;
 
-/** The groups that need a person, those with one cause together: a silent site, or the same sentence about other names. @param {any[]} groups */
+/** The groups that need a person, those with one cause together: a silent site, or the same worst problem code. @param {any[]} groups */
 function causes(groups) {
-  const cause = group => group.silentSites.length ? `site ${group.silentSites[0]}` : (group.problems[0] ?? '').replaceAll(group.name, '').replace(/[\d.]+/g, '');
+  const cause = group => group.silentSites.length ? `site ${group.silentSites[0]}` : group.problems[0]?.code;
   const needy = groups.filter(group => ['down', 'degraded', 'not-adopted'].includes(group.state)).sort(byUrgency);
   return [...Map.groupBy(needy, group => `${group.state} ${cause(group)}`).values()].flatMap(alike => alike.length >= MANY ? [alike] : alike.map(group => [group]))
     .sort((a, b) => byUrgency(a[0], b[0]));
@@ -85,12 +88,12 @@ function causes(groups) {
 function needy(alike) {
   const [first] = alike;
   const mark = html`<span class="state ${first.state}">${stateOf(first.state).mark}</span>`;
-  const finding = first.findings[0] ?? {text: stateOf(first.state).one};
-  const more = first.findings.length > 1 ? html` <a class="soft" href=${pathOf(first)}>and ${first.findings.length - 1} more</a>` : nothing;
+  const [worst] = first.problems;
+  const more = first.problems.length > 1 ? html` <a class="soft" href=${pathOf(first)}>and ${first.problems.length - 1} more</a>` : nothing;
   const [site] = first.silentSites;
-  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${told(finding)}${more}</li>`;
+  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${worst ? problem({...worst, subject: worst.subject === first.name ? '' : worst.subject}) : stateOf(first.state).one}${more}</li>`;
   return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
-    ${told({...finding, text: `${first.name}, for one: ${finding.text}`})}</li>`;
+    ${worst ? problem(within(first.name, worst)) : nothing}</li>`;
 }
 
 /** @param {any} one */
@@ -160,7 +163,7 @@ export function fleet() {
   return html`
     ${headline({groups, wallMillis: status.wallMillis})}
     <div class="title">${counts(groups, text)}<p class="acts">${links({})}${button(status.pause ? 'resume' : 'pause', {}, `${status.pause ? 'Resume' : 'Pause'} ${elsewhere.length ? `cluster ${status.cluster}` : 'the fleet'}`)}</p></div>
-    ${problems([...status.findings, ...problemsOf(elsewhere)])}
+    ${problems([...status.problems, ...problemsOf(elsewhere)].sort(worstFirst))}
     ${clusters(status, elsewhere)}
     <div class="two">
       <section><h2>Needs a person</h2><ul class="list needy">

@@ -1,11 +1,11 @@
 // @ts-check
 import {html, nothing, svg} from './lit-html.js';
-import {button} from './act.js';
+import {button, remedyButton} from './act.js';
 import {answer, picture} from './answers.js';
 import {dated} from './app.js';
 import {groupNames} from './names.js';
 import {links} from './share.js';
-import {advises, ago, course, groupLink, groupPath, moment, narrow, outageText, problems, span, stateOf, table, told, waiting, withoutWrites} from './words.js';
+import {ago, course, groupLink, groupPath, moment, narrow, outageText, problems, span, stateOf, table, waiting, withoutWrites} from './words.js';
 
 const COLUMN = 250;
 const WIDE = 220;
@@ -58,7 +58,7 @@ function ofMember(group, member) {
   const about = {group: group.name, member: member.name, epoch: group.epoch};
   if (member.role === 'primary' && group.phase === 'steady') return nothing;
   const replica = group.epoch && !['primary', 'none'].includes(member.role);
-  const workedOn = advises(group.findings, `downtime ${group.name} ${member.name} --end`);
+  const workedOn = group.problems.some(({code, subject}) => code === 'MEMBER_IN_DOWNTIME' && subject === member.name);
   return html`<details class="more"><summary aria-label="Acts on ${member.name}">Acts</summary><div>${button('promote', about)}${replica ? html`
     ${button(workedOn ? 'end-downtime' : 'start-downtime', about)}${button(member.role === 'fenced' ? 'unfence' : 'fence', about)}${button('rebuild', about)}${button('remove-member', about)}` : nothing}</div></details>`;
 }
@@ -75,15 +75,11 @@ const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'W
     figure(member.transactionsBehind), figure(member.transactionsToApply), member.heardMillisAgo < 0 ? 'never' : `${span(member.heardMillisAgo)} ago`,
     member.leaseEndsMillis > 0 ? span(member.leaseEndsMillis) : '–', ofMember(group, member)]));
 
-/** What a pause is of. @param {string} scope as hactl resume names it */
-const ofPause = scope => scope === '--fleet' ? {} : scope.startsWith('--site ') ? {site: scope.slice(7)} : {group: scope};
-
-/** @param {any} one @param {any} why */
-function acts(one, why) {
+/** @param {any} one */
+function acts(one) {
   const about = {group: one.name, epoch: one.epoch};
   return html`<div class="title"><p class="acts">${button('switchover', about)}${one.scheduled ? button('cancel-switchover', about) : nothing}
-    ${one.pause ? button('resume', ofPause(one.pause.scope)) : button('pause', about)}${button('drill', about)}
-    ${advises([...one.findings, ...why?.protectionFindings ?? []], `ack ${one.name}`) ? button('ack', about) : nothing}${links({group: one.name})}</p>
+    ${one.pause ? nothing : button('pause', about)}${button('drill', about)}${links({group: one.name})}</p>
     <p class="acts">${one.settings?.policy.drills === 'kill' ? button('drill-kill', about) : nothing}${button('failover', about)}</p></div>`;
 }
 
@@ -128,14 +124,14 @@ export function group(name) {
     <p class="summary">${why?.summary}</p>
     ${one.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', one.epoch)}>For ${span(one.phaseMillis)}</a>: ${one.phaseDetail}</p>` : nothing}
     ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.atWallMillis, 'day')} UTC by ${one.scheduled.by}: ${one.scheduled.reason}</p>` : nothing}
-    ${problems(one.findings)}
-    ${one.epoch ? acts(one, why) : one.expected ? html`<p class="acts">${button('forget-group', {group: name})}</p>` : nothing}
+    ${problems(one.problems, each => remedyButton(each, one.epoch))}
+    ${one.epoch ? acts(one) : one.expected ? html`<p class="acts">${button('forget-group', {group: name})}</p>` : nothing}
     ${one.members.length ? html`<div class="wide" tabindex="0" role="region" aria-label="Topology">${topology(one.members)}</div>` : nothing}
     ${members(one)}
     <div class="two">
       <section><h2>What it could bear now</h2><ul class="list">
         <li>${proved ? `last proved ${ago(proved.wallMillis, nowMillis)}, with ${outageText(proved.outage)}` : 'no switch of the last year proves that another member can take over'}</li>
-        ${why?.protectionFindings.map(each => html`<li>${told(each)}</li>`)}</ul></section>
+        ${why?.protections.map(each => html`<li class="what">${each}</li>`)}</ul></section>
       <section>${switches(name, log)}<h2>DNS names</h2>${groupNames(one.names)}${one.settings ? settings(one) : nothing}</section></div>
     <details><summary>What each rule says now</summary>
       ${table('Rules', ['Rule', 'Says', '~Because'], why?.rules.map(rule => [html`<span title=${rule.does}>${rule.rule}</span>`, rule.outcome, rule.sentence]) ?? [], true)}</details>`;

@@ -25,6 +25,6 @@ export function masters() {
   return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${dated()}${leads ? html`${view.leader} leads <small>${view.leadsSinceWallMillis ? html`since ${moment(view.leadsSinceWallMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
       <p class="acts">${button('add-master', {})}</p></div>
     <p class="summary">${spare < 0 ? 'Too few masters reach each other.' : spare ? `${spare} more may be lost before switches stop.` : 'If one more is lost, no switch can happen.'}</p>
-    ${problems(view.findings)}
+    ${problems(view.problems)}
     ${table('Masters', ['Master', 'State', '#Log applied', 'Certificate ends', 'For masters', 'For agents', 'For people', 'Acts'], view.masters.map(master => row(master, view)))}`;
 }

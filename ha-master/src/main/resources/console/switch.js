@@ -5,7 +5,7 @@ import {button} from './act.js';
 import {answer, picture} from './answers.js';
 import {groupNames} from './names.js';
 import {address, copyButton, links} from './share.js';
-import {PHASES, advises, course, groupLink, iso, moment, narrow, outageText, span, table, waiting, withoutWrites} from './words.js';
+import {PHASES, course, groupLink, iso, moment, narrow, outageText, span, table, waiting, withoutWrites} from './words.js';
 
 /** The timeline's width, where its bars begin, and the room for the last one's length. A phone has no column of beginnings. */
 const DESK = {wide: 920, left: 230, right: 70};
@@ -96,7 +96,7 @@ export function oneSwitch(group, epoch) {
     ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${line.proved ? ` The previous switch: ${outageText(line.proved.outage)}.` : ''}</p>` : nothing}
     <dl><dt>When</dt><dd>${moment(one.startedWallMillis, 'day')} UTC</dd><dt>Decided by</dt><dd>${one.by}</dd><dt>DNS</dt><dd>${one.names}${one.outage?.dnsDelayMillis ? `, confirmed ${span(one.outage.dnsDelayMillis)} after writes resumed` : ''}</dd></dl>
     <p class="acts">${copyButton('Copy as Markdown', () => markdown(one))} ${line ? button('note', about) : nothing}
-      ${advises(why?.protectionFindings ?? [], `ack ${group}`) ? button('ack', about) : nothing}${links({group})}</p>
+      ${why?.problems.some(each => each.code === 'FAILOVER_COOLDOWN') ? button('ack', about) : nothing}${links({group})}</p>
     ${timeline(bars(one, running))}
     ${one.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="soft">Clients still wrote while the candidate caught up. That time is not part of the write pause.</p>` : nothing}
     <div class="two">

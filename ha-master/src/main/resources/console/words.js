@@ -73,15 +73,19 @@ export function moment(ms, how = 'time') {
   return html`<time datetime=${at} @mouseenter=${event => { event.target.title = `here: ${new Date(ms).toLocaleString()}`; }}>${text}</time>`;
 }
 
-/** A sentence of the arbiter, with what to do apart. @param {{text: string, todo?: string}} finding */
-export const told = ({text, todo}) => html`<span class="what">${text}</span> ${todo ? html`<span class="todo">${todo}</span>` : nothing}`;
+/** The state whose colour a severity has. The first is the worst. */
+const SEVERITIES = {critical: 'down', warning: 'degraded', info: ''};
 
-/** Whether the arbiter advises this act, in hactl's words. @param {{act: string}[]} findings @param {string} act */
-export const advises = (findings, act) => findings.some(each => each.act === act);
+/** @param {any} a @param {any} b */
+export const worstFirst = (a, b) => Object.keys(SEVERITIES).indexOf(a.severity) - Object.keys(SEVERITIES).indexOf(b.severity);
 
-/** @param {{text: string, todo?: string}[]} findings */
-export const problems = findings => findings.length
-  ? html`<ul class="problems">${findings.map(each => html`<li>${told(each)}</li>`)}</ul>`
+/** One problem of the API. @param {{code: string, severity: string, subject: string, message: string, remedy?: string}} one */
+export const problem = ({code, severity, subject, message, remedy}) => html`<span class="what"><b class="state ${SEVERITIES[severity]}">${severity}</b>
+  <code title="hactl explain ${code}">${code}</code> ${subject && `${subject}: `}${message}</span> ${remedy ? html`<span class="todo">${remedy}</span>` : nothing}`;
+
+/** @param {any[]} all @param {(one: any) => any} [action] gives a problem's button */
+export const problems = (all, action) => all.length
+  ? html`<ul class="problems">${all.map(each => html`<li>${problem(each)}${action?.(each)}</li>`)}</ul>`
   : nothing;
 
 /** @param {string} name @param {...(string | number)} more */

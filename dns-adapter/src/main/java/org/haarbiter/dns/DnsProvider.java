@@ -3,6 +3,8 @@ package org.haarbiter.dns;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /** Servers that hold a zone. Thread-safe; every call keeps to its limit and reports failures as values with a sentence. */
 public interface DnsProvider extends AutoCloseable {
@@ -51,11 +53,19 @@ public interface DnsProvider extends AutoCloseable {
     }
 
     /**
-     * Problems that will hinder publishing later, even if all names are served now. Each is a sentence with its remedy; empty if all
-     * is well. Changes nothing.
+     * Problems that will hinder publishing later, even if all names are served now. They have no subject; empty if there are
+     * none. Changes nothing.
      */
-    default List<String> warnings(WantedNames wanted, Duration limit) {
+    default List<Problem> warnings(WantedNames wanted, Duration limit) {
         return List.of();
+    }
+
+    /** The problem of a check by {@link #warnings} that failed for this reason, as an update would. */
+    static Problem checkFailed(String reason) {
+        return Problem.warning(
+                ProblemCode.DNS_CHECK_FAILED,
+                Problem.sentence("A DNS update would fail: " + reason),
+                "Fix the DNS server or the 'dns' settings before the next switch.");
     }
 
     private static Duration left(long deadlineNanos) {

@@ -149,7 +149,7 @@ final class AdminClient {
     }
 
     /** An object of the API as JSON. */
-    String write(Object body) throws CliException {
+    static String write(Object body) throws CliException {
         try {
             return new ObjectMapper().writeValueAsString(body);
         } catch (JsonProcessingException e) {

@@ -8,8 +8,7 @@ abstract class ArbiterCommand extends HactlCommand {
     @Override
     public final Integer call() throws CliException {
         if (hactl().html() && !writesHtml()) {
-            throw new CliException(
-                    ExitCode.USAGE, "--output: html (must be table, json or yaml: only hactl report writes HTML)");
+            throw htmlNotSupported();
         }
         return needsMasters() ? run(hactl().clusters()) : runWithoutMasters();
     }
@@ -42,24 +41,30 @@ abstract class ArbiterCommand extends HactlCommand {
      * prints one master's local view, and the exit code says so.
      */
     final <T> int show(AdminClient client, String path, Class<T> type, Printer<T> printer) throws CliException {
-        String body;
-        int code = ExitCode.OK;
+        Fetched view = fetch(client, path);
+        if (hactl().forMachines() && !hactl().html()) {
+            hactl().print(view.body());
+        } else {
+            printer.print(client.read(view.body(), type));
+        }
+        return view.exitCode();
+    }
+
+    /** The JSON of a view. The exit code is {@link ExitCode#NO_LEADER} for one master's local view, otherwise 0. */
+    record Fetched(String body, int exitCode) {}
+
+    /** Fetches the leader's view. Without a leader, it warns on standard error and fetches one master's local view. */
+    final Fetched fetch(AdminClient client, String path) throws CliException {
         try {
-            body = client.get(path);
+            return new Fetched(client.get(path), ExitCode.OK);
         } catch (CliException e) {
             if (e.exitCode() != ExitCode.NO_LEADER) {
                 throw e;
             }
-            body = client.get(path + (path.indexOf('?') < 0 ? "?" : "&") + "local=true");
-            code = e.exitCode();
+            String body = client.get(path + (path.indexOf('?') < 0 ? "?" : "&") + "local=true");
             hactl().surroundings().err().println("hactl: " + e.getMessage() + "; this is what one master knows");
+            return new Fetched(body, e.exitCode());
         }
-        if (hactl().forMachines() && !hactl().html()) {
-            hactl().print(body);
-        } else {
-            printer.print(client.read(body, type));
-        }
-        return code;
     }
 
     /** Writes a record for people. */

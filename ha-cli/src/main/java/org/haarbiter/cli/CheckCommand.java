@@ -5,12 +5,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.ReadinessView;
 import org.haarbiter.admin.StatusView;
-import org.haarbiter.admin.WhyView;
-import org.haarbiter.words.OneLine;
+import org.haarbiter.cli.CheckReport.GroupResult;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -19,14 +23,25 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "check",
         description = {
-            "Whether groups are ready to fail over safely, by the masters: each thing that is missing, with what mends it.",
-            "With --agent whether this host is ready for an agent. Ends with 1 where something is missing."
+            "Lists every problem of the arbiter cluster and its groups, worst first, and the replicas that are eligible for promotion.",
+            "With --agent, checks whether this host is ready for an agent.",
+            "Exits with 0 if there are no problems or only info, 8 if the worst is a warning, and 9 if one is critical."
         })
 final class CheckCommand extends ArbiterCommand {
     private static final List<Path> AGENTS =
             List.of(Path.of("/usr/sbin/ha-agent"), Path.of("/usr/lib/ha-arbiter/agent/bin/ha-agent"));
 
-    @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Only this group.")
+    /** The fleet status includes these problems of endpoint groups, on which no database group depends. */
+    private static final Set<ProblemCode> ENDPOINT_CODES = Set.of(
+            ProblemCode.ENDPOINT_UNHEALTHY,
+            ProblemCode.ENDPOINT_UNCHECKED,
+            ProblemCode.ENDPOINT_CHECKS_DISAGREE,
+            ProblemCode.ENDPOINT_CAPACITY_EXCEEDED);
+
+    @Parameters(
+            paramLabel = "GROUP",
+            arity = "0..1",
+            description = "Only this group, and the arbiter cluster that it depends on.")
     private @Nullable String group;
 
     @Option(
@@ -55,41 +70,74 @@ final class CheckCommand extends ArbiterCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
+        Fetched status = fetch(client, "/v1/status");
+        StatusView fleet = client.read(status.body(), StatusView.class);
+        boolean local = status.exitCode() == ExitCode.NO_LEADER;
         String only = group;
-        List<String> names = only != null
-                ? List.of(only)
-                : client.read(client.get("/v1/status"), StatusView.class).groups().stream()
-                        .map(GroupSummary::name)
-                        .toList();
-        List<GroupReadiness> found = new ArrayList<>();
-        for (String name : names) {
-            String path = "/v1/groups/" + segment(name);
-            found.add(GroupReadiness.of(
-                    client.read(client.get(path), GroupView.class),
-                    client.read(client.get(path + "/why"), WhyView.class)));
-        }
+        CheckReport report = only == null
+                ? CheckReport.of(fleet.problems(), readAll(client, fleet.groups(), local))
+                : CheckReport.of(
+                        fleet.problems().stream()
+                                .filter(problem -> !ENDPOINT_CODES.contains(problem.code()))
+                                .toList(),
+                        List.of(read(client, only, local)));
         if (hactl().forMachines()) {
-            hactl().print(client.write(found));
+            hactl().print(AdminClient.write(report));
         } else {
-            print(found);
+            print(report);
         }
-        return found.stream().allMatch(GroupReadiness::ready) ? ExitCode.OK : ExitCode.REFUSED;
+        // One master's view may be stale, so without a leader the severity cannot be trusted.
+        return local ? ExitCode.NO_LEADER : report.exitCode();
     }
 
-    private void print(List<GroupReadiness> found) {
-        Paint paint = hactl().paint();
-        for (GroupReadiness one : found) {
-            out().println((one.ready() ? paint.state("ok") + "    " : paint.state("NOT") + "   ")
-                    + one.group()
-                    + (one.candidates().isEmpty()
-                            ? ""
-                            : ": " + String.join(", ", one.candidates())
-                                    + (one.ready() ? " could take over now" : " could take over, but:")));
-            one.missing().forEach(sentence -> out().println("      ! " + paint.problem(OneLine.of(sentence, 8))));
+    private static List<GroupResult> readAll(AdminClient client, List<GroupSummary> groups, boolean local) {
+        List<GroupResult> results = new ArrayList<>();
+        CliException outage = null;
+        for (GroupSummary summary : groups) {
+            try {
+                results.add(
+                        outage == null ? read(client, summary.name(), local) : GroupResult.unreadable(summary, outage));
+            } catch (CliException e) {
+                results.add(GroupResult.unreadable(summary, e));
+                if (e.exitCode() == ExitCode.UNREACHABLE || e.exitCode() == ExitCode.NO_LEADER) {
+                    // Every further group would wait for the same timeout.
+                    outage = e;
+                }
+            }
         }
-        if (found.isEmpty()) {
-            out().println("No groups.");
+        return results;
+    }
+
+    private static GroupResult read(AdminClient client, String name, boolean local) throws CliException {
+        String body = client.get("/v1/groups/" + segment(name) + (local ? "?local=true" : ""));
+        return GroupResult.of(client.read(body, GroupView.class));
+    }
+
+    private void print(CheckReport report) {
+        List<Problem> problems = report.allProblems();
+        new ProblemPrinter(hactl()).print(problems);
+        List<List<String>> rows = new ArrayList<>();
+        for (GroupResult result : report.groups()) {
+            Severity worst = result.severity();
+            rows.add(List.of(
+                    result.group(),
+                    worst == null ? "ok" : worst.word(),
+                    Paint.orDash(String.join(", ", result.candidates()))));
         }
+        if (!rows.isEmpty()) {
+            out().print(hactl().paint().table(List.of("GROUP", "RESULT", "CANDIDATES"), rows));
+            out().println();
+        }
+        String counts = Stream.of(Severity.CRITICAL, Severity.WARNING, Severity.INFO)
+                .map(severity -> problems.stream()
+                                .filter(problem -> problem.severity() == severity)
+                                .count()
+                        + " " + severity.word())
+                .collect(Collectors.joining(", "));
+        out().println(
+                        problems.isEmpty()
+                                ? "No problems."
+                                : counts + ". Run 'hactl explain CODE' for causes and fixes.");
     }
 
     @Override
@@ -111,43 +159,15 @@ final class CheckCommand extends ArbiterCommand {
                     .inheritIO()
                     .start()
                     .waitFor();
-            return code == 0 ? ExitCode.OK : code == 2 ? ExitCode.USAGE : ExitCode.REFUSED;
+            return switch (code) {
+                case ExitCode.OK, ExitCode.USAGE, ExitCode.WARNING, ExitCode.CRITICAL -> code;
+                default -> ExitCode.REFUSED;
+            };
         } catch (IOException e) {
             throw new CliException(ExitCode.REFUSED, program + " can't be started: " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(ExitCode.INCOMPLETE, "interrupted");
-        }
-    }
-
-    /**
-     * A group's readiness to fail over safely.
-     *
-     * @param candidates the members that could take over now
-     * @param missing the missing conditions, each with its remedy
-     */
-    record GroupReadiness(String group, boolean ready, List<String> candidates, List<String> missing) {
-        /** Copies the lists. */
-        GroupReadiness {
-            candidates = List.copyOf(candidates);
-            missing = List.copyOf(missing);
-        }
-
-        static GroupReadiness of(GroupView view, WhyView why) {
-            ReadinessView readiness = view.readiness();
-            List<String> candidates =
-                    readiness == null || !readiness.missing().isEmpty() ? List.of() : readiness.candidates();
-            List<String> missing = new ArrayList<>(view.problems());
-            if (readiness != null
-                    && !readiness.missing().isEmpty()
-                    && missing.stream().noneMatch(sentence -> sentence.contains(readiness.missing()))) {
-                missing.add(readiness.missing());
-            }
-            // What a rule would refuse although every member is well.
-            why.protections().stream()
-                    .filter(sentence -> sentence.startsWith("not again yet") && !missing.contains(sentence))
-                    .forEach(missing::add);
-            return new GroupReadiness(view.name(), missing.isEmpty(), candidates, missing);
         }
     }
 }

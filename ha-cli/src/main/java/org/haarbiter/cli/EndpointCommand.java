@@ -99,8 +99,8 @@ final class EndpointCommand extends CommandOfCommands {
                     + settings.check().intervalMillis() + " ms for "
                     + settings.check().timeoutMillis() + " ms at the most, rise "
                     + settings.check().rise() + ", fall " + settings.check().fall());
-            view.problems().forEach(problem -> out().println("  ! " + paint.problem(problem)));
             out().println();
+            new ProblemPrinter(hactl()).print(view.problems());
             List<List<String>> rows = new ArrayList<>();
             for (EndpointGroupView.EndpointView endpoint : view.endpoints()) {
                 rows.add(List.of(

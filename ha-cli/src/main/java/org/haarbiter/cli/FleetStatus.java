@@ -9,6 +9,8 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.admin.StatusView;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /** The status of several clusters, printed as one fleet. */
 final class FleetStatus {
@@ -45,7 +47,7 @@ final class FleetStatus {
     static int show(Hactl hactl, Clusters clusters, boolean list) throws CliException {
         FleetStatus fleet = new FleetStatus(hactl, clusters);
         if (hactl.forMachines() || list) {
-            fleet.failures().forEach(sentence -> hactl.surroundings().err().println("hactl: " + sentence));
+            fleet.failures().forEach(problem -> hactl.surroundings().err().println("hactl: " + problem));
         }
         if (hactl.forMachines()) {
             hactl.print(fleet.json.toString());
@@ -60,22 +62,26 @@ final class FleetStatus {
                 .orElse(ExitCode.OK);
     }
 
-    private List<String> failures() {
-        List<String> sentences = new ArrayList<>();
-        failures.forEach((name, failure) -> sentences.add("cluster " + name + ": " + failure.getMessage()
-                + (statuses.containsKey(name)
-                        ? "; this is what one of its masters knows"
-                        : "; its groups are missing here")));
-        return sentences;
+    private List<Problem> failures() {
+        List<Problem> problems = new ArrayList<>();
+        failures.forEach((name, failure) -> problems.add(Problem.critical(
+                        ProblemCode.ARBITER_CLUSTER_UNAVAILABLE,
+                        "No leader of this arbiter cluster answered: " + failure.getMessage() + ". "
+                                + (statuses.containsKey(name)
+                                        ? "Its groups are shown as one of its masters knows them."
+                                        : "Its groups are missing here."),
+                        "Run 'hactl --cluster " + name + " master list', and check its masters.")
+                .about(name)));
+        return problems;
     }
 
     private void print() {
         PrintWriter out = hactl.surroundings().out();
-        List<String> problems = failures();
+        List<Problem> problems = failures();
         TreeMap<String, List<String>> rows = new TreeMap<>();
         failures.keySet().forEach(name -> rows.put(name, List.of(name, "unreachable", "-", "-", "-")));
         statuses.forEach((name, status) -> {
-            StatusCommand.problems(status).forEach(problem -> problems.add("cluster " + name + ": " + problem));
+            problems.addAll(ProblemPrinter.within(name, StatusCommand.problems(status)));
             long there = status.masters().stream()
                     .filter(master -> List.of("leader", "follower").contains(master.state()))
                     .count();
@@ -91,7 +97,7 @@ final class FleetStatus {
                                     .count())));
         });
         problems.addAll(0, adoptedTwice());
-        StatusCommand.printProblems(hactl, problems);
+        new ProblemPrinter(hactl).print(problems, StatusCommand.MAX_PROBLEMS);
         out.print(hactl.paint()
                 .table(List.of("CLUSTER", "LEADER", "MASTERS", "GROUPS", "OK"), List.copyOf(rows.values())));
         out.println();
@@ -105,18 +111,21 @@ final class FleetStatus {
     }
 
     /** No cluster can notice this by itself. */
-    private List<String> adoptedTwice() {
+    private List<Problem> adoptedTwice() {
         Map<String, String> keepers = new TreeMap<>();
-        List<String> sentences = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         statuses.forEach((name, status) -> status.groups().forEach(group -> {
             String other = group.epoch() == 0 ? null : keepers.put(group.name(), name);
             if (other != null) {
-                sentences.add(group.name() + ": clusters " + other + " and " + name
-                        + " have both adopted a group of this name"
-                        + " (if it is one group, leave the masters of only one in its agents' settings)");
+                problems.add(Problem.critical(
+                                ProblemCode.GROUP_ADOPTED_TWICE,
+                                "The arbiter clusters " + other + " and " + name
+                                        + " have both adopted a group of this name.",
+                                "If it is one group, list the masters of only one arbiter cluster in its agents' settings.")
+                        .about(group.name()));
             }
         }));
-        return sentences;
+        return problems;
     }
 
     private void printGroups(boolean all) {

@@ -163,10 +163,7 @@ final class GroupCommand extends CommandOfCommands {
                             ? ""
                             : ", primary " + view.primary() + ", epoch " + view.epoch() + ", "
                                     + view.promise().durability()));
-            if (!view.problems().isEmpty()) {
-                out.println(paint.bold("PROBLEMS"));
-                view.problems().forEach(problem -> out.println("  ! " + paint.problem(problem)));
-            }
+            new ProblemPrinter(hactl).print(view.problems());
             ExpectedView expected = view.orders().expected();
             if (expected != null) {
                 out.println("Expected:        " + expected.engine() + " at " + String.join(", ", expected.members())

@@ -126,7 +126,9 @@ final class GroupMoveCommand extends ActCommand {
                     e.getMessage() + "; cluster " + from
                             + " may have released the group, and then nobody fails it over until " + to
                             + " has adopted it (" + AGAIN
-                            + (classes.isEmpty() ? "" : "; then set its traffic classes anew: " + source.write(classes))
+                            + (classes.isEmpty()
+                                    ? ""
+                                    : "; then set its traffic classes anew: " + AdminClient.write(classes))
                             + ")");
         }
         mustBe(released, "cluster " + from);
@@ -146,7 +148,7 @@ final class GroupMoveCommand extends ActCommand {
                         .err()
                         .println(
                                 "hactl: the group has moved without this traffic class, whose DNS name follows no switch any more: "
-                                        + target.write(each) + ": " + e.getMessage());
+                                        + AdminClient.write(each) + ": " + e.getMessage());
                 code = ExitCode.INCOMPLETE;
             }
         }
@@ -166,7 +168,7 @@ final class GroupMoveCommand extends ActCommand {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
                         "group '" + group + "' isn't at rest in cluster " + to + " yet: "
-                                + String.join("; ", view.problems()));
+                                + ProblemPrinter.inline(view.problems()));
             }
             pause(POLL_MILLIS, "the move goes on");
             view = view(target);

@@ -35,9 +35,11 @@ import picocli.CommandLine.Spec;
             "2:the command line or the settings are wrong",
             "3:no master can be reached, or not the Sentinel that is to be read",
             "4:masters answer, and there is no leader",
-            "5:no such group, member, master or switch",
+            "5:no such group, member, master, switch or problem code",
             "6:sent, and not known to be complete in time",
-            "7:not allowed: the masters don't know who you are, or your role is too low"
+            "7:not allowed: the masters don't know who you are, or your role is too low",
+            "8:hactl check found problems, and the worst is a warning",
+            "9:hactl check found a critical problem"
         })
 public final class Hactl implements Runnable {
 
@@ -58,6 +60,7 @@ public final class Hactl implements Runnable {
             ImportCommand.class,
             WhyCommand.class,
             CheckCommand.class,
+            ExplainCommand.class,
             LogCommand.class,
             ReportCommand.class,
             PlanCommand.class,

@@ -40,6 +40,11 @@ abstract class HactlCommand implements Callable<Integer> {
         return hactl().surroundings().out();
     }
 
+    static CliException htmlNotSupported() {
+        return new CliException(
+                ExitCode.USAGE, "--output: html (must be table, json or yaml: only hactl report writes HTML)");
+    }
+
     /** Runs the command, and returns the exit code. */
     @Override
     public abstract Integer call() throws CliException;

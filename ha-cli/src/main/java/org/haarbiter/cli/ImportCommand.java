@@ -250,7 +250,7 @@ final class ImportCommand extends CommandOfCommands {
                     sentence = judged.result().sentence();
                     accepted = judged.result().accepted();
                 } else {
-                    sentence = group.problems().get(0);
+                    sentence = group.problems().get(0).message();
                 }
                 applied.add(sentence);
                 if (!accepted) {
@@ -293,10 +293,7 @@ final class ImportCommand extends CommandOfCommands {
         private void print(Paint paint, ImportedGroup group) {
             out().println();
             out().println(paint.bold("Group " + group.name()) + ": primary " + group.primary());
-            if (!group.problems().isEmpty()) {
-                out().println(paint.bold("PROBLEMS"));
-                group.problems().forEach(problem -> out().println("  ! " + paint.problem(problem)));
-            }
+            new ProblemPrinter(hactl()).print(group.problems());
             List<List<String>> rows = new ArrayList<>();
             for (ImportedGroup.MemberOfSentinel member : group.members()) {
                 rows.add(List.of(

@@ -9,6 +9,8 @@ import org.haarbiter.settings.Section;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param importable whether the group can be announced to the masters; if not, the first problem says why
  * @param expected the group as the masters are to expect it
  * @param policy the group's policy; a null field takes its value from the masters' section {@code redis}
- * @param problems the problems as sentences, each with its remedy
+ * @param problems worst first
  * @param removals the commands that make each Sentinel forget the group
  */
 record ImportedGroup(
@@ -34,7 +36,7 @@ record ImportedGroup(
         boolean importable,
         ExpectedGroup expected,
         PolicyChange policy,
-        List<String> problems,
+        List<Problem> problems,
         List<String> removals) {
 
     private static final String ENGINE = "redis";
@@ -83,8 +85,8 @@ record ImportedGroup(
                     state(replica.flags(), replica.linked()),
                     replica.priority()));
         }
-        List<String> obstacles = obstacles(group, all);
-        List<String> problems = new ArrayList<>(obstacles);
+        List<Problem> obstacles = obstacles(group, all);
+        List<Problem> problems = new ArrayList<>(obstacles);
         problems.addAll(problems(group, asked));
         List<String> removals = new ArrayList<>();
         sentinels(group, asked)
@@ -182,97 +184,139 @@ record ImportedGroup(
     // What is missing or wrong
 
     /** The problems that keep the group from being announced to the masters at all. */
-    private static List<String> obstacles(WatchedGroup group, List<WatchedGroup> all) {
-        List<String> obstacles = new ArrayList<>();
+    private static List<Problem> obstacles(WatchedGroup group, List<WatchedGroup> all) {
+        List<Problem> obstacles = new ArrayList<>();
         String name = Section.groupProblem(group.name());
         if (name != null) {
-            obstacles.add(
-                    "it can't be a group's name here: " + name
-                            + "; so it isn't imported (have the Sentinels monitor it under another name, which its clients must use)");
+            obstacles.add(Problem.critical(
+                    ProblemCode.IMPORT_REJECTED,
+                    "The name is not a valid group name: " + name + ".",
+                    "Have the Sentinels monitor the group under another name, and use that name in its clients."));
         }
         int members = group.members().size();
         if (members > ExpectedGroup.MOST_MEMBERS) {
-            obstacles.add("it has " + members + " servers (must be at most " + ExpectedGroup.MOST_MEMBERS
-                    + "; SENTINEL RESET " + group.name() + " drops those that are gone)");
+            obstacles.add(Problem.critical(
+                    ProblemCode.IMPORT_REJECTED,
+                    "A group can have at most " + ExpectedGroup.MOST_MEMBERS + " servers, got " + members + ".",
+                    "Run SENTINEL RESET " + group.name() + " to drop the servers that no longer exist."));
         }
         for (Endpoint member : group.members()) {
             all.stream()
                     .filter(other -> !other.name().equals(group.name())
                             && other.members().contains(member))
-                    .forEach(other -> obstacles.add(member + " belongs to the group " + other.name()
-                            + " as well (a server can be in one group only: SENTINEL RESET of the one that it has left, or import"
-                            + " one of them, --group)"));
+                    .forEach(
+                            other -> obstacles.add(
+                                    Problem.critical(
+                                            ProblemCode.IMPORT_REJECTED,
+                                            member + " belongs to the group " + other.name()
+                                                    + " as well. A server can be in only one group.",
+                                            "Run SENTINEL RESET for the group that it has left, or import only one of them with --group.")));
         }
-        return obstacles;
+        return obstacles.stream().map(problem -> problem.about(group.name())).toList();
     }
 
-    private static List<String> problems(WatchedGroup group, Endpoint asked) {
-        List<String> problems = new ArrayList<>();
+    private static List<Problem> problems(WatchedGroup group, Endpoint asked) {
+        List<Problem> problems = new ArrayList<>();
         if (!group.flags().isEmpty()) {
-            problems.add("its primary " + group.primary() + " is " + String.join(",", group.flags())
-                    + " (wait until the Sentinels have a primary that is up, and import again)");
+            problems.add(Problem.warning(
+                            ProblemCode.IMPORT_SERVER_UNHEALTHY,
+                            "The primary is " + String.join(",", group.flags()) + ".",
+                            "Wait until the Sentinels have a healthy primary, and import again.")
+                    .about(group.primary().toString()));
         }
         if (group.members().size() < 2) {
-            problems.add(
-                    "the Sentinel knows no replica: there is nobody to fail over to, and a group of one is adopted only by"
-                            + " hactl promote " + group.name() + " MEMBER");
+            problems.add(Problem.warning(
+                            ProblemCode.IMPORT_NO_CANDIDATE,
+                            "The Sentinel knows no replica, so the group cannot fail over and is not adopted automatically.",
+                            "Add a replica, or adopt the group with 'hactl promote " + group.name()
+                                    + " MEMBER --reason ...'.")
+                    .about(group.name()));
         }
         for (WatchedGroup.Replica replica : group.replicas()) {
-            replicaProblem(group, replica, problems);
+            Problem problem = replicaProblem(group, replica);
+            if (problem != null) {
+                problems.add(problem.about(replica.address().toString()));
+            }
         }
         if (!group.replicas().isEmpty() && group.replicas().stream().allMatch(replica -> replica.priority() == 0)) {
-            problems.add("every replica has replica-priority 0: none may be promoted, here as with Sentinel");
+            problems.add(Problem.warning(
+                            ProblemCode.IMPORT_NO_CANDIDATE,
+                            "Every replica has replica-priority 0, so none can be promoted.",
+                            "Set a positive replica-priority on at least one replica.")
+                    .about(group.name()));
         }
         for (Endpoint member : group.members()) {
-            hostProblem(member, asked, problems);
+            Problem problem = addressProblem(member, asked);
+            if (problem != null) {
+                problems.add(problem.about(member.toString()));
+            }
         }
         for (WatchedGroup.Opinion other : group.others()) {
             if (other.primary() == null) {
-                problems.add(
-                        "the Sentinel " + other.sentinel() + " " + other.problem()
-                                + ": it may think otherwise, and it must be told to forget the group too (start it, or mend its list)");
+                problems.add(Problem.warning(
+                                ProblemCode.IMPORT_SENTINELS_DISAGREE,
+                                "This Sentinel " + other.problem()
+                                        + ". It may know another primary, and it must remove the group too.",
+                                "Start it, or run SENTINEL RESET " + group.name() + " on the other Sentinels.")
+                        .about(other.sentinel().toString()));
             } else if (!other.primary().equals(group.primary())) {
-                problems.add("the Sentinel " + other.sentinel() + " takes " + other.primary() + " for the primary, and "
-                        + asked + " takes " + group.primary() + " (wait until they agree, and import again)");
+                problems.add(Problem.warning(
+                                ProblemCode.IMPORT_SENTINELS_DISAGREE,
+                                "This Sentinel reports " + other.primary() + " as the primary, but " + asked
+                                        + " reports " + group.primary() + ".",
+                                "Wait until the Sentinels agree, and import again.")
+                        .about(other.sentinel().toString()));
             }
         }
         return problems;
     }
 
-    private static void replicaProblem(WatchedGroup group, WatchedGroup.Replica replica, List<String> problems) {
+    private static @Nullable Problem replicaProblem(WatchedGroup group, WatchedGroup.Replica replica) {
         if (!replica.flags().isEmpty()) {
-            problems.add("replica " + replica.address() + " is " + String.join(",", replica.flags())
-                    + ": adoption waits until it runs (start it; where it is gone for good, SENTINEL RESET "
-                    + group.name()
-                    + " drops it, and import again)");
-            return;
+            return Problem.warning(
+                    ProblemCode.IMPORT_SERVER_UNHEALTHY,
+                    "The replica is " + String.join(",", replica.flags()) + ". Adoption waits until it runs.",
+                    "Start it. If it no longer exists, run SENTINEL RESET " + group.name() + " and import again.");
         }
+        Endpoint primary = group.primary();
         Endpoint source = replica.source();
-        if (source != null && !source.equals(group.primary())) {
-            problems.add("replica " + replica.address() + " follows " + source + ", not the primary " + group.primary()
-                    + ": no group is adopted like that (REPLICAOF "
-                    + group.primary().host() + " "
-                    + group.primary().port() + ")");
-        } else if (!replica.linked()) {
-            problems.add("replica " + replica.address() + " isn't connected to " + group.primary()
-                    + " (look at its log: network, account, masterauth)");
+        if (source != null && !source.equals(primary)) {
+            return Problem.warning(
+                    ProblemCode.IMPORT_SERVER_UNHEALTHY,
+                    "The replica replicates from " + source + ", not from the primary " + primary
+                            + ". This prevents adoption.",
+                    "Run REPLICAOF " + primary.host() + " " + primary.port() + " on it.");
         }
+        return replica.linked()
+                ? null
+                : Problem.warning(
+                        ProblemCode.IMPORT_SERVER_UNHEALTHY,
+                        "The replica is not connected to " + primary + ".",
+                        "Check its log for network or authentication errors (masterauth).");
     }
 
-    private static void hostProblem(Endpoint member, Endpoint asked, List<String> problems) {
+    private static @Nullable Problem addressProblem(Endpoint member, Endpoint asked) {
         String host = member.host();
-        boolean literal = host.indexOf(':') >= 0 || host.matches("[0-9.]+");
         if (isLoopback(host) && !isLoopback(asked.host())) {
-            problems.add(member + " is a loopback address: from anywhere but the host of the Sentinel " + asked
-                    + " it is another machine (have the servers listen at, and announce, an address that all reach)");
-        } else if (!literal) {
-            problems.add(member
-                    + " is a host name: members are compared by their addresses as they are written, so 'address' in"
-                    + " its agent's settings must be what its replicas show as master_host (better: sentinel"
-                    + " resolve-hostnames no, and addresses throughout)");
-        } else if (host.equals("0.0.0.0") || host.equals("::")) {
-            problems.add(member + " isn't an address that can be reached (see replica-announce-ip)");
+            return Problem.warning(
+                    ProblemCode.IMPORT_ADDRESS_UNSUITABLE,
+                    "This is a loopback address, which reaches the server only from the host of the Sentinel " + asked
+                            + ".",
+                    "Have the server listen on and announce an address that all hosts can reach.");
         }
+        if (host.indexOf(':') < 0 && !host.matches("[0-9.]+")) {
+            return Problem.warning(
+                    ProblemCode.IMPORT_ADDRESS_UNSUITABLE,
+                    "This is a host name. The arbiter compares addresses as text and does not resolve them.",
+                    "Set 'address' in the agent's settings to what the replicas show as master_host, or use IP addresses"
+                            + " throughout (sentinel resolve-hostnames no).");
+        }
+        return host.equals("0.0.0.0") || host.equals("::")
+                ? Problem.warning(
+                        ProblemCode.IMPORT_ADDRESS_UNSUITABLE,
+                        "This is a wildcard address, which no other host can connect to.",
+                        "Set replica-announce-ip to the server's address.")
+                : null;
     }
 
     private static boolean isLoopback(String host) {

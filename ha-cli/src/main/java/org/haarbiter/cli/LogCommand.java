@@ -173,7 +173,7 @@ final class LogCommand extends ArbiterCommand {
 
     private void print(AdminClient client, EventView event) throws CliException {
         if (hactl().forMachines()) {
-            hactl().print(client.write(event));
+            hactl().print(AdminClient.write(event));
         } else {
             out().println(line(event));
         }

@@ -34,7 +34,7 @@ final class MasterCommand extends CommandOfCommands {
 
         private void print(MastersView view) {
             Paint paint = hactl().paint();
-            view.problems().forEach(problem -> out().println("! " + paint.problem(problem)));
+            new ProblemPrinter(hactl()).print(view.problems());
             List<List<String>> rows = new ArrayList<>();
             for (MasterView master : view.masters()) {
                 rows.add(List.of(

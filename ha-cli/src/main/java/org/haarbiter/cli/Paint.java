@@ -19,7 +19,7 @@ record Paint(boolean colored) {
     String state(String word) {
         return switch (word.strip()) {
             case "ok", "running", "leader", "served", "matches", "completed", "acts" -> paint(GREEN, word);
-            case "down", "dead", "hung", "unreachable", "silent", "NOT" -> paint(RED, word);
+            case "down", "dead", "hung", "unreachable", "silent", "critical" -> paint(RED, word);
             case "degraded",
                     "switching",
                     "not-adopted",
@@ -33,6 +33,7 @@ record Paint(boolean colored) {
                     "superseded",
                     "under-way",
                     "holds",
+                    "warning",
                     "away" -> paint(YELLOW, word);
             default -> word;
         };

@@ -78,7 +78,7 @@ final class RebuildCommand extends ActCommand {
                 }
                 return ExitCode.OK;
             }
-            String progress = String.join("; ", now.problems());
+            String progress = ProblemPrinter.inline(now.problems());
             if (!hactl().forMachines() && !progress.equals(said)) {
                 out().println("  " + progress);
                 said = progress;

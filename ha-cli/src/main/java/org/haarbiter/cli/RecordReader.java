@@ -11,6 +11,7 @@ import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -22,10 +23,11 @@ import java.util.TreeSet;
 import org.haarbiter.admin.Inline;
 import org.haarbiter.admin.RecordParts;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the records of the admin API from JSON: numbers, booleans, strings, records, lists and sorted maps. Jackson's own binding
+ * Reads the records of the admin API from JSON: numbers, booleans, strings, enums, records, lists and sorted maps. Jackson's own binding
  * could do that, but spends a third of hactl's start on dates, locales and other unused types. For one thread.
  *
  * <p>Unknown fields are skipped. A missing field is an error: a default could hide a problem that the master has. Terminal control
@@ -105,7 +107,24 @@ final class RecordReader {
         if (type == Integer.class) {
             return parser.getIntValue();
         }
-        return object(parser, (Class<?>) type);
+        Class<?> plain = (Class<?>) type;
+        return plain.isEnum() ? constant(parser, plain) : object(parser, plain);
+    }
+
+    private static Object constant(JsonParser parser, Class<?> type) throws IOException {
+        for (Object constant : type.getEnumConstants()) {
+            if (((Enum<?>) constant).name().equalsIgnoreCase(parser.getText())) {
+                return constant;
+            }
+        }
+        if (type == ProblemCode.class) {
+            // A master of a later version may know more codes. One of them must not make the whole status unreadable.
+            return ProblemCode.UNKNOWN_PROBLEM;
+        }
+        throw new JsonParseException(
+                parser,
+                parser.currentName() + " must be one of " + Arrays.toString(type.getEnumConstants()) + ", got '"
+                        + Printable.lines(parser.getText()) + "'");
     }
 
     private List<Object> list(JsonParser parser, Type of) throws IOException {

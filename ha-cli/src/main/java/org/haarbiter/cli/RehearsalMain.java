@@ -30,8 +30,9 @@ import org.haarbiter.admin.WhyView;
  */
 final class RehearsalMain {
     private static final String ANSWER = """
-            {"cluster": "rehearsal", "leader": "m1", "problems": ["none"], "masters": [{"name": "m1", "state": "leader"}],
-             "groups": [{"name": "g", "state": "ok", "problems": ["none"]}],
+            {"cluster": "rehearsal", "leader": "m1", "masters": [{"name": "m1", "state": "leader"}],
+             "groups": [{"name": "g", "state": "ok"}],
+             "problems": [{"code": "CHECK_INCOMPLETE", "severity": "info", "message": "None.", "remedy": "None."}],
              "name": "g", "state": "ok", "members": [{"name": "a", "role": "primary", "state": "running"}],
              "names": {"state": "served", "wanted": [], "servers": []},
              "group": "g", "rules": [{"rule": "PAUSED", "verdict": "passes"}],
@@ -46,6 +47,7 @@ final class RehearsalMain {
             List.of("group", "list"),
             List.of("group", "show", "g"),
             List.of("why", "g"),
+            List.of("check"),
             List.of("log"),
             List.of("log", "--full"),
             List.of("status", "-o", "yaml"));

@@ -7,17 +7,22 @@ import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.admin.MasterView;
 import org.haarbiter.admin.ScheduledView;
 import org.haarbiter.admin.StatusView;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 @Command(
         name = "status",
-        description = "The fleet at a glance: problems first, then masters and groups. Of more than "
+        description = "The fleet at a glance: the " + StatusCommand.MAX_PROBLEMS
+                + " worst problems first, then masters and groups. Of more than "
                 + StatusCommand.AT_A_GLANCE
                 + " groups those that are well are only counted; hactl group list shows all.")
 final class StatusCommand extends ArbiterCommand {
     /** The most groups that are all listed. So many lines fit on a large terminal, and the problems above them don't scroll away. */
     static final int AT_A_GLANCE = 50;
+
+    /** The most problems that are printed in full. The others are counted by code. */
+    static final int MAX_PROBLEMS = 10;
 
     @Override
     int run(AdminClient client) throws CliException {
@@ -34,21 +39,12 @@ final class StatusCommand extends ArbiterCommand {
     }
 
     /** The cluster's problems, and then its groups'. */
-    static List<String> problems(StatusView status) {
-        List<String> problems = new ArrayList<>(status.problems());
+    static List<Problem> problems(StatusView status) {
+        List<Problem> problems = new ArrayList<>(status.problems());
         for (GroupSummary group : status.groups()) {
-            group.problems().forEach(problem -> problems.add(group.name() + ": " + problem));
+            problems.addAll(ProblemPrinter.within(group.name(), group.problems()));
         }
         return problems;
-    }
-
-    static void printProblems(Hactl hactl, List<String> problems) {
-        if (!problems.isEmpty()) {
-            PrintWriter out = hactl.surroundings().out();
-            out.println(hactl.paint().bold("PROBLEMS"));
-            problems.forEach(problem -> out.println("  ! " + hactl.paint().problem(problem)));
-            out.println();
-        }
     }
 
     /** Counts the groups that aren't shown because they are well. */
@@ -64,7 +60,7 @@ final class StatusCommand extends ArbiterCommand {
     static void print(Hactl hactl, StatusView status) {
         PrintWriter out = hactl.surroundings().out();
         Paint paint = hactl.paint();
-        printProblems(hactl, problems(status));
+        new ProblemPrinter(hactl).print(problems(status), MAX_PROBLEMS);
         out.println("Arbiter " + status.cluster() + ": "
                 + (status.leader().isEmpty() ? "no leader" : "leader " + status.leader()) + ", term " + status.term()
                 + ", log index " + status.appliedIndex() + " (answered by " + status.answeredBy() + ")");

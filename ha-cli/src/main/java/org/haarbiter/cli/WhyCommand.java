@@ -32,12 +32,8 @@ final class WhyCommand extends ArbiterCommand {
         Paint paint = hactl().paint();
         out().println(paint.bold("Group " + why.group()) + ": " + paint.state(why.state()));
         out().println(why.summary());
-        if (!why.problems().isEmpty()) {
-            out().println();
-            out().println(paint.bold("PROBLEMS"));
-            why.problems().forEach(problem -> out().println("  ! " + paint.problem(problem)));
-        }
         out().println();
+        new ProblemPrinter(hactl()).print(why.problems());
         out().println(paint.bold("PROTECTION"));
         why.protections().forEach(sentence -> out().println("  - " + sentence));
         if (!why.state().equals("not-adopted")) {

@@ -68,6 +68,7 @@ import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
@@ -107,7 +108,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
         String site = "north";
         ServerState state = ServerState.RUNNING;
         String detail = "";
-        List<String> problems = List.of();
+        List<Problem> problems = List.of();
         Guard guard = Guard.NONE;
 
         @Nullable
@@ -198,6 +199,8 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
 
     volatile @Nullable Endpoint leaderElsewhere;
     volatile String dnsProblem = "";
+    volatile boolean allMastersReachable;
+    volatile String unreadableGroup = "";
     volatile @Nullable Act lastMastersCommand;
 
     ArbiterOfOne() throws IOException {
@@ -328,7 +331,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
 
     private MasterFacts facts() {
         TreeMap<String, NamesView> names = new TreeMap<>();
-        TreeMap<String, List<String>> problems = new TreeMap<>();
+        TreeMap<String, List<Problem>> problems = new TreeMap<>();
         for (Group group : state.groups().values()) {
             WantedNamesOfGroup.Reading reading = NAMES.of(group);
             boolean served = dnsProblem.isEmpty();
@@ -343,7 +346,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                                     served ? ServerReading.State.MATCHES : ServerReading.State.UNREACHABLE,
                                     dnsProblem)),
                             System.currentTimeMillis()));
-            problems.put(group.name(), reading.sentences());
+            problems.put(group.name(), reading.problems());
         }
         String leader = leads ? "m1" : "";
         return new MasterFacts(
@@ -361,10 +364,11 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                                 "127.0.0.3:7100",
                                 "127.0.0.3:7200",
                                 "127.0.0.3:7300",
-                                "unreachable",
-                                "connection refused")),
+                                allMastersReachable ? "follower" : "unreachable",
+                                allMastersReachable ? "" : "connection refused")),
                 new MastersView.Dates(0, 0),
-                new MasterFacts.Zone("db.test", "a test", List.of(), new TreeMap<>(), names::get),
+                new MasterFacts.Zone(
+                        "db.test", "a test", DnsView.Provider.NONE, List.of(), new TreeMap<>(), names::get),
                 group -> null,
                 group -> problems.getOrDefault(group, List.of()),
                 List.of());
@@ -401,6 +405,9 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<GroupView> group(String name, boolean local) {
+        if (name.equals(unreadableGroup)) {
+            return CompletableFuture.failedFuture(new IllegalStateException("injected by the test"));
+        }
         return answer(local, () -> Views.group(arbiter, facts(), name, System.nanoTime(), System.currentTimeMillis()));
     }
 

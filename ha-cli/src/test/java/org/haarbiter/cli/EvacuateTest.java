@@ -48,7 +48,7 @@ class EvacuateTest {
                 items   5         db-1     -        it has no member outside north
                 orders  5         db-1     db-3     -
                 """);
-        assertThat(hactl("status").out()).doesNotContain("evacuated");
+        assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
 
         Result evacuated = hactl("evacuate", "north", "--yes", REASON);
         assertThat(evacuated.out()).contains("  1/2  orders: db-3 takes writes");
@@ -57,8 +57,9 @@ class EvacuateTest {
                 .isEqualTo("hactl: 1 group(s) aren't moved yet; the masters do it as soon as they can: items (it has no"
                         + " member outside north)\n");
         assertThat(hactl("status").out())
-                .contains("! site north is evacuated by alice@desk: work on the power; 1 group(s) have left, 1 is still"
-                        + " there (hactl return north --reason ... brings them back)");
+                .containsPattern(
+                        "SITE_EVACUATED north: .*alice@desk: work on the power. 1 group.* have left, 1 is still")
+                .contains("hactl return north --reason");
         assertThat(hactl("why", "items").out())
                 .containsPattern(
                         "EVACUATE +passes +site north is evacuated \\(alice@desk: work on the power\\); but it has"
@@ -68,7 +69,7 @@ class EvacuateTest {
         Result returned = hactl("return", "north", "--yes", REASON);
         assertThat(returned.code()).as(returned.err()).isZero();
         assertThat(returned.out()).contains("1 group(s) come back", "  1/1  orders: db-1 takes writes");
-        assertThat(hactl("status").out()).doesNotContain("evacuated");
+        assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
         assertThat(hactl("log").out()).contains("return-started", "evacuation-started");
     }
 
@@ -95,7 +96,7 @@ class EvacuateTest {
         assertThat(hactl("evacuate", "north", "--yes", "--parallel", "0", REASON)
                         .err())
                 .contains("refused: parallel: 0 (must be 1 to 100 groups)");
-        assertThat(hactl("status").out()).doesNotContain("evacuated").containsPattern("orders +mysql +ok +db-1");
+        assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED").containsPattern("orders +mysql +ok +db-1");
     }
 
     @Test
@@ -103,8 +104,8 @@ class EvacuateTest {
         assertThat(hactl("pause", "--site", "north", "--for", "2h", REASON).out())
                 .isEqualTo("the groups whose primary is in site north are paused for 7200 s\n");
         assertThat(hactl("status").out())
-                .containsPattern("! site north is paused by alice@desk until [0-9T:Z-]+: work on the power")
-                .containsPattern("orders: paused by .*\\(hactl resume --site north --reason ... ends it\\)")
+                .containsPattern("FAILOVER_PAUSED north: .*alice@desk until [0-9T:Z-]+: work on the power")
+                .containsPattern("FAILOVER_PAUSED orders: .*\\n.*hactl resume --site north --reason")
                 .containsPattern("orders +mysql +paused");
         assertThat(hactl("resume", "--fleet", REASON).err()).contains("the fleet isn't paused");
         assertThat(hactl("resume", "--site", "north", REASON).code()).isZero();

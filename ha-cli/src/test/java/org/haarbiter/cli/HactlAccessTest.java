@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
@@ -330,7 +331,7 @@ class HactlAccessTest {
     }
 
     private String arbiterProblem() {
-        return arbiter.access.problem();
+        return Objects.toString(arbiter.access.problem(), "");
     }
 
     private static void await(BooleanSupplier condition) {

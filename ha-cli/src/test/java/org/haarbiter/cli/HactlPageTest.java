@@ -2,13 +2,11 @@ package org.haarbiter.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
 import java.io.Writer;
-import java.lang.reflect.Method;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -232,6 +230,8 @@ class HactlPageTest {
         answers.put("hactl -o json group list", StatusView.class);
         answers.put("hactl -o json group show GROUP", GroupView.class);
         answers.put("hactl -o json why GROUP", WhyView.class);
+        answers.put("hactl -o json check", CheckReport.class);
+        answers.put("hactl -o json explain CODE", TroubleshootingGuide.Entry.class);
         answers.put("hactl -o json plan GROUP", PlanView.class);
         answers.put("hactl -o json evacuate SITE --dry-run", SiteView.class);
         answers.put("hactl -o json endpoint list", EndpointsView.class);
@@ -250,16 +250,11 @@ class HactlPageTest {
         return text.toString();
     }
 
-    /** The members of a record's JSON: its components, and what it derives from them. */
+    /** The members of a record's JSON. */
     private static Stream<String> fields(Class<?> type) {
-        return Stream.concat(
-                Arrays.stream(type.getRecordComponents())
-                        .flatMap(part -> Inline.class.isAssignableFrom(part.getType())
-                                ? fields(part.getType())
-                                : Stream.of(part.getName())),
-                Arrays.stream(type.getMethods())
-                        .filter(method -> method.isAnnotationPresent(JsonProperty.class))
-                        .map(Method::getName)
-                        .sorted());
+        return Arrays.stream(type.getRecordComponents())
+                .flatMap(part -> Inline.class.isAssignableFrom(part.getType())
+                        ? fields(part.getType())
+                        : Stream.of(part.getName()));
     }
 }

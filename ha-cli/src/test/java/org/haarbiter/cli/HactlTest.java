@@ -26,6 +26,8 @@ import org.assertj.core.api.InstanceOfAssertFactories;
 import org.haarbiter.admin.Act;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Guard;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -73,7 +75,9 @@ class HactlTest {
         Result result = hactl("status");
 
         assertThat(result.code()).as(result.err()).isZero();
-        assertThat(result.out()).startsWith("PROBLEMS\n  ! master m3 (127.0.0.3:7100) is unreachable from m1");
+        assertThat(result.out())
+                .startsWith("PROBLEMS\n  warning MASTER_UNREACHABLE m3: ")
+                .contains("127.0.0.3:7100 is unreachable from m1");
         assertThat(result.out()).containsPattern("orders +mysql +ok +db-1 +127.0.1.1:3306 +1 +3/3 +0 ms +served");
         assertThat(result.out()).doesNotContain("\u001b");
     }
@@ -317,9 +321,9 @@ class HactlTest {
         replica.detail = "access denied for 'ha'@'localhost' (correct credentials-file and restart the agent)";
 
         assertThat(hactl("status").out())
-                .contains("! orders: db-3: its agent can't tell how the server is: access denied for 'ha'@'localhost'")
+                .containsPattern("SERVER_STATE_UNKNOWN orders/db-3: .*access denied for 'ha'@'localhost'")
                 .containsPattern("orders +mysql +degraded");
-        assertThat(hactl("why", "orders").out()).contains("db-3: its agent can't tell how the server is");
+        assertThat(hactl("why", "orders").out()).contains("SERVER_STATE_UNKNOWN db-3: ");
     }
 
     @Test
@@ -346,8 +350,7 @@ class HactlTest {
 
         assertThat(hactl("status").out())
                 .containsPattern("carts +mysql +not-adopted +- +- +0")
-                .contains(
-                        "carts: not adopted: 2 members follow nobody (db-1, db-3), so it isn't clear which is the primary");
+                .containsPattern("GROUP_NOT_ADOPTED carts: .*db-1, db-3");
         assertThat(hactl("why", "carts").out()).contains("rule ADOPT holds everything after it back");
     }
 
@@ -359,9 +362,8 @@ class HactlTest {
 
         Result status = hactl("status");
         assertThat(status.out())
-                .contains(
-                        "orders: promoted, DNS pending: the names don't show epoch 2 everywhere: 127.0.0.53:53: no answer")
-                .contains("db-1: its server has ended: exited on signal 9")
+                .containsPattern("DNS_PENDING orders: .*epoch 2.*127.0.0.53:53: no answer")
+                .containsPattern("SERVER_DOWN orders/db-1: .*exited on signal 9")
                 .containsPattern("orders +mysql +degraded +db-2 +127.0.1.2:3306 +2 +2/3 +0 ms +pending");
         Result log = hactl("log", "orders", "--limit", "1");
         assertThat(log.out())
@@ -397,7 +399,7 @@ class HactlTest {
         arbiter.server("orders/db-1").state = ServerState.HUNG;
         Result refused = hactl("failover", "orders", "--yes", REASON);
         assertThat(refused.code()).isEqualTo(1);
-        assertThat(refused.err()).contains("wouldn't end well: only 0 of the");
+        assertThat(refused.err()).contains("wouldn't end well: Only 0 of the");
     }
 
     @Test
@@ -461,8 +463,7 @@ class HactlTest {
         Result shown = hactl("group", "show", "orders");
         assertThat(shown.out())
                 .containsPattern("db-3 +north +127.0.1.3:3306 +fenced +running")
-                .contains(
-                        "db-3: is out of service, by", "planned work (hactl unfence orders db-3 --reason ... ends it)");
+                .containsPattern("MEMBER_OUT_OF_SERVICE db-3: .*planned work.\n.*hactl unfence orders db-3 --reason");
         assertThat(hactl("log", "orders").out()).contains("member-fenced", "db-3 no longer counts as an acknowledger");
         assertThat(hactl("dns", "orders").out()).contains("127.0.1.2").doesNotContain("127.0.1.3");
         assertThat(hactl("promote", "orders", "db-3", REASON).err())
@@ -614,14 +615,14 @@ class HactlTest {
         assertThat(hactl("downtime", "orders", "db-2", "--for", "2h", REASON).out())
                 .isEqualTo("db-2 is under maintenance for 7200 s\n");
 
-        arbiter.server("orders/db-2").problems = List.of("its disk is out");
+        arbiter.server("orders/db-2").problems =
+                List.of(Problem.warning(ProblemCode.DISK_FULL, "Its disk is out.", ""));
 
         assertThat(hactl("why", "orders").out())
-                .containsPattern("expected: db-2 is under maintenance by alice@desk until [0-9T:Z-]+: planned work;"
-                        + " its disk is out \\(hactl downtime orders db-2 --end --reason ... ends it\\)");
+                .containsPattern("info MEMBER_IN_DOWNTIME db-2: .*alice@desk until [0-9T:Z-]+: planned work")
+                .contains("hactl downtime orders db-2 --end --reason", "info DISK_FULL db-2: ");
         assertThat(hactl("status").out())
-                .contains("orders: expected: db-2 is under maintenance by alice@desk until ")
-                .doesNotContainPattern("(?m)^  ! .{161}")
+                .contains("info MEMBER_IN_DOWNTIME orders/db-2: ")
                 .containsPattern("orders +mysql +ok ");
         assertThat(hactl("group", "show", "orders").out()).contains("orders-ro -> 127.0.1.3 (ttl");
         assertThat(hactl("switchover", "orders", REASON).out()).contains("to db-3");
@@ -634,16 +635,17 @@ class HactlTest {
     void pauseAndResume() {
         assertThat(hactl("pause", "orders", "--for", "15m", REASON).out()).isEqualTo("paused for 900 s\n");
         assertThat(hactl("status").out())
-                .containsPattern("orders: paused by alice@desk until 2[0-9T:-]+Z: planned work");
+                .containsPattern("FAILOVER_PAUSED orders: .*alice@desk until 2[0-9T:-]+Z: planned work");
         assertThat(hactl("pause", "orders", "--for", "0s", REASON).err()).contains("--for: '0s'");
         assertThat(hactl("pause", "orders", "--for", "900d", REASON).err())
                 .contains("refused: for: 77760000000 ms (must be 1 to 31622400000, or 0 until somebody ends it)");
         assertThat(hactl("pause", "orders", REASON).code()).isZero();
         assertThat(hactl("status").out())
                 .containsPattern("orders +mysql +paused")
-                .contains("orders: paused by alice@desk: planned work (hactl resume orders --reason ... ends it)");
+                .containsPattern("FAILOVER_PAUSED orders: .*alice@desk: planned work.\n.*hactl resume orders --reason");
         assertThat(hactl("pause", "--fleet", REASON).code()).isZero();
-        assertThat(hactl("status").out()).contains("the whole fleet is paused by alice@desk");
+        assertThat(hactl("status").out())
+                .containsPattern("FAILOVER_PAUSED.*alice@desk.*\n.*hactl resume --fleet --reason");
         assertThat(hactl("resume", "--fleet", REASON).code()).isZero();
         assertThat(hactl("resume", "orders", REASON).code()).isZero();
         Result again = hactl("resume", "orders", REASON);
@@ -661,11 +663,10 @@ class HactlTest {
         assertThat(early.err()).contains("group 'orders' has no failover that isn't acknowledged");
         arbiter.server("orders/db-1").state = ServerState.DEAD;
         assertThat(hactl("group", "list").out()).containsPattern("orders +mysql +degraded +db-2");
-        assertThat(hactl("why", "orders").out())
-                .contains("not again yet: the group has failed over (1 in a row); were db-2 lost now");
+        assertThat(hactl("why", "orders").out()).contains("FAILOVER_COOLDOWN orders: ");
         assertThat(hactl("ack", "orders", REASON).out())
                 .contains("the failovers of group 'orders' are acknowledged (1 in a row)");
-        assertThat(hactl("why", "orders").out()).doesNotContain("not again yet");
+        assertThat(hactl("why", "orders").out()).doesNotContain("FAILOVER_COOLDOWN");
         assertThat(hactl("log", "orders").out()).contains("failovers-acknowledged  planned work  (alice@desk)");
     }
 
@@ -699,8 +700,7 @@ class HactlTest {
 
         arbiter.server("orders/db-3").state = ServerState.DEAD;
         assertThat(hactl("status").out())
-                .contains("traffic class marketing is pinned to db-3, of which it isn't known that it is well; it has"
-                        + " fallen back to db-2");
+                .containsPattern("TRAFFIC_CLASS_UNHEALTHY orders: .*marketing.*db-3.*fallen back to db-2");
         arbiter.server("orders/db-3").state = ServerState.RUNNING;
 
         assertThat(hactl("class", "set", "orders", "reports", "--follow", "replicas", REASON)
@@ -798,8 +798,8 @@ class HactlTest {
                         + " least; HTTP port 8080 /up, status 200 to 399, body with 'ok' every 2000 ms");
         assertThat(hactl("endpoint", "list").out()).containsPattern("web +0/3 +n-1, n-2, s-1 +all +HTTP port 8080 /up");
         assertThat(hactl("endpoint", "show", "web").out())
-                .contains("! n-1 (10.1.0.1) hasn't been judged yet")
-                .contains("! too few masters say what they find, so nothing is judged: nothing from m1 of 1");
+                .contains("ENDPOINT_UNCHECKED web: n-1 (10.1.0.1)")
+                .containsPattern("ENDPOINT_UNCHECKED web: .*from m1");
 
         arbiter.findsEndpoints("web", Map.of("n-1", true, "n-2", false, "s-1", true));
         Result show = hactl("endpoint", "show", "web");
@@ -809,12 +809,12 @@ class HactlTest {
                 .contains(
                         "Check: HTTP port 8080 /up, status 200 to 399, body with 'ok', every 2000 ms for 1000 ms at the"
                                 + " most, rise 2, fall 3")
-                .contains("! n-2 (10.1.0.2) is unhealthy: m1: connecting: refused")
-                .contains("! the clients of no region send 900, 100 more than all that are served can hold")
+                .contains("ENDPOINT_UNHEALTHY web: n-2 (10.1.0.2) is unhealthy: m1: connecting: refused")
+                .containsPattern("ENDPOINT_CAPACITY_EXCEEDED web: .*900, 100 more")
                 .containsPattern("n-1 +10.1.0.1 +n1 +healthy +\\S+ \\S+ +in +- +\\d+\\.\\d % +m1 healthy")
                 .containsPattern("n-2 +10.1.0.2 +n1 +unhealthy +\\S+ \\S+ +out +- +- +m1 unhealthy")
                 .contains("n-2, as m1 finds it: connecting: refused");
-        assertThat(hactl("status").out()).contains("! endpoints web: n-2 (10.1.0.2) is unhealthy");
+        assertThat(hactl("status").out()).contains("ENDPOINT_UNHEALTHY web: n-2 (10.1.0.2)");
 
         assertThat(hactl("endpoint", "drain", "web", "n-1", REASON).out())
                 .contains("n-1 is drained; 'web' leads to s-1");
@@ -919,9 +919,7 @@ class HactlTest {
 
         Result status = hactl("status", "--timeout", "0.5");
         assertThat(status.code()).isEqualTo(4);
-        assertThat(status.out())
-                .contains("! there is no leader: no switch can happen")
-                .contains("orders");
+        assertThat(status.out()).contains("critical NO_LEADER: ").contains("orders");
         Result pause = hactl("pause", "--fleet", REASON, "--timeout", "0.5");
         assertThat(pause.code()).isEqualTo(4);
         assertThat(pause.err()).contains("there is no leader");

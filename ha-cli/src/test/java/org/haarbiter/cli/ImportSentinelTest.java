@@ -19,6 +19,7 @@ import org.haarbiter.settings.Section;
 import org.haarbiter.settings.SettingsReader;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -108,7 +109,7 @@ class ImportSentinelTest {
         Map<String, String> masters = Map.of("HA_MASTERS", arbiter.address());
         String missing = "127.0.9.1:6379, 127.0.9.2:6379, 127.0.9.3:6379";
         assertThat(hactl(masters, "status").out())
-                .contains("! cache: not adopted: nothing is heard of the agents of 127.0.9.1:6379")
+                .containsPattern("GROUP_NOT_ADOPTED cache: .*" + missing)
                 .containsPattern("cache +redis +not-adopted +- +- +0 +0/3");
         assertThat(hactl(masters, "group", "list").out())
                 .contains("cache is expected, and nothing is heard of the agents of " + missing);
@@ -150,7 +151,8 @@ class ImportSentinelTest {
                 .contains("refused: twin: 127.0.6.1:6379 belongs to the group twins as well")
                 .contains("applied: group 'cache'")
                 .contains("refused: orders: group 'orders' is adopted already, with primary db-1 (127.0.1.1:3306;")
-                .contains("refused: my_cache: it can't be a group's name here: 'my_cache' (must not contain '_'");
+                .contains("IMPORT_REJECTED my_cache: ")
+                .containsPattern("refused: my_cache: .*must not contain '_'");
         assertThat(result.err())
                 .contains("refused: my_cache, orders, twin, twins (1 of 5 groups are expected by the masters now)");
     }
@@ -184,17 +186,18 @@ class ImportSentinelTest {
             String out = alone().out();
 
             assertThat(out)
-                    .contains("its primary 127.0.9.1:6379 is s_down,o_down")
-                    .contains("replica 127.0.9.4:6379 is s_down,disconnected: adoption waits until it runs")
-                    .contains("replica 127.0.9.5:6379 isn't connected to 127.0.9.1:6379")
-                    .contains("replica 127.0.9.6:6379 follows 127.0.9.2:6379, not the primary 127.0.9.1:6379")
-                    .contains("redis-7.example:6379 is a host name")
-                    .contains("the Sentinel " + other.address() + " takes 127.0.9.2:6379 for the primary, and "
-                            + sentinel.address() + " takes 127.0.9.1:6379")
-                    .contains("the Sentinel " + third.address() + " doesn't watch this group")
-                    .contains("the Sentinel 127.0.0.1:1 can't be asked: the connection is refused")
+                    .containsPattern("IMPORT_SERVER_UNHEALTHY 127.0.9.1:6379: .*s_down,o_down")
+                    .containsPattern("IMPORT_SERVER_UNHEALTHY 127.0.9.4:6379: .*s_down,disconnected")
+                    .containsPattern("IMPORT_SERVER_UNHEALTHY 127.0.9.5:6379: .*not connected to 127.0.9.1:6379")
+                    .containsPattern(
+                            "IMPORT_SERVER_UNHEALTHY 127.0.9.6:6379: .*127.0.9.2:6379.*\n.*REPLICAOF 127.0.9.1 6379")
+                    .contains("IMPORT_ADDRESS_UNSUITABLE redis-7.example:6379: ")
+                    .containsPattern("IMPORT_SENTINELS_DISAGREE " + other.address() + ": .*127.0.9.2:6379.*"
+                            + sentinel.address() + ".*127.0.9.1:6379")
+                    .containsPattern("IMPORT_SENTINELS_DISAGREE " + third.address() + ": .*doesn't watch this group")
+                    .containsPattern("IMPORT_SENTINELS_DISAGREE 127.0.0.1:1: .*the connection is refused")
                     .contains("notification-script /etc/tell.sh: nothing runs a script")
-                    .contains("the Sentinel knows no replica")
+                    .contains("IMPORT_NO_CANDIDATE alone: ")
                     .contains("down-after-milliseconds 30000: timing profile wide")
                     .contains("redis-cli -h 127.0.0.1 -p 1 SENTINEL REMOVE cache");
         }
@@ -210,7 +213,8 @@ class ImportSentinelTest {
                                 new Endpoint("10.0.1.21", 26_379),
                                 org.haarbiter.admin.PolicyChange.NONE)
                         .problems())
-                .anyMatch(problem -> problem.startsWith("127.0.0.1:6379 is a loopback address"));
+                .anyMatch(problem -> problem.code() == ProblemCode.IMPORT_ADDRESS_UNSUITABLE
+                        && problem.subject().equals("127.0.0.1:6379"));
     }
 
     @Test

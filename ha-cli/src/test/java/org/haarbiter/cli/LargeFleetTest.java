@@ -6,9 +6,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.haarbiter.admin.Finding;
 import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.master.admin.GroupLines;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
@@ -61,10 +62,10 @@ class LargeFleetTest {
             assertThat(arbiter.status(false).get().groups().get(1).health().maxLagMillis())
                     .isEqualTo(700);
             arbiter.server("g0001/db-2").lagMillis = 20_000;
-            arbiter.server("g0002/db-3").problems = List.of("its disk is full (make room)");
+            Problem diskFull = Problem.warning(ProblemCode.DISK_FULL, "The disk is full.", "Free space.");
+            arbiter.server("g0002/db-3").problems = List.of(diskFull);
             assertThat(unwell(arbiter)).containsExactly("g0001", "g0002");
-            assertThat(arbiter.status(false).get().groups().get(2).findings())
-                    .containsExactly(new Finding("db-3: its disk is full", "make room", ""));
+            assertThat(arbiter.status(false).get().groups().get(2).problems()).containsExactly(diskFull.about("db-3"));
 
             arbiter.dnsProblem = "no answer";
             assertThat(unwell(arbiter)).hasSize(GroupLines.FEW + 1);

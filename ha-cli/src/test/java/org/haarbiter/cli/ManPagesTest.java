@@ -10,7 +10,14 @@ class ManPagesTest {
 
     @Test
     void eachCommandHasAPageWithItsArgumentsAndOptions() {
-        assertThat(pages).containsKeys("hactl", "hactl-status", "hactl-group", "hactl-group-show", "hactl-master-list");
+        assertThat(pages)
+                .containsKeys(
+                        "hactl",
+                        "hactl-status",
+                        "hactl-explain",
+                        "hactl-group",
+                        "hactl-group-show",
+                        "hactl-master-list");
         assertThat(pages.get("hactl-group-show"))
                 .startsWith(".TH \"HACTL\\-GROUP\\-SHOW\" 1 \"2026-12-18\" \"HA Arbiter 1.2.3\"")
                 .contains("hactl\\-group\\-show \\- Everything of one group: members, positions, permission, DNS\n")

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /**
- * Whoever reads a sentence at night pastes the command that it names. So each "(hactl ...)" of the sources and of the played transcripts must
+ * Whoever reads a sentence at night pastes the command that it names. So each "(hactl ...)" and 'hactl ...' of the sources and of the played transcripts must
  * be taken by hactl's own command line, with group, member and reason, up to where the sentence goes on.
  */
 class NamedCommandsTest {
@@ -28,6 +28,9 @@ class NamedCommandsTest {
 
     /** A command that a person is to give, in brackets; general words about hactl stand outside of them. */
     private static final Pattern NAMED = Pattern.compile("\\(?(?:first: |or )?hactl ((?:[^()\"]|\\.\\.\\.)+)\\)");
+
+    /** A command in a problem's remedy. One whose name is a variable in the source is checked in the transcripts only. */
+    private static final Pattern QUOTED = Pattern.compile("'hactl (?!1 )([^']+)'");
 
     /** What belongs to a sentence that goes on behind a command. */
     private static final Pattern SENTENCE = Pattern.compile("^(?:[a-z]+|[A-Z_]+|1)$");
@@ -79,16 +82,26 @@ class NamedCommandsTest {
         check("", "it is away (hactl rebuild saves them)", wrong);
         check("", "it is paused (hactl resume ends it)", wrong);
         check("", "it is paused (hactl ack shop)", wrong);
-        assertThat(wrong).hasSize(4);
+        check("", "Run 'hactl ack shop'.", wrong);
+        assertThat(wrong).hasSize(5);
+        check("", "Run 'hactl ack shop --reason ...', then 'hactl group set'.", wrong);
         check("", "no proof (hactl promote shop db2 --accept-data-loss --reason ... overrides)", wrong);
         check("", "it waits (hactl why shop says for what)", wrong);
-        assertThat(wrong).hasSize(4);
+        assertThat(wrong).hasSize(5);
     }
 
     /** Notes the commands of a text that can't be pasted; returns how many it names. */
     private static int check(String where, String text, List<String> wrong) {
         int found = 0;
-        Matcher named = NAMED.matcher(text);
+        Matcher quoted = QUOTED.matcher(text);
+        while (quoted.find()) {
+            found++;
+            List<String> words = List.of(quoted.group(1).split(" "));
+            if (!accepted(words) && !isCommandName(words)) {
+                wrong.add(where + quoted.group());
+            }
+        }
+        Matcher named = NAMED.matcher(quoted.replaceAll(""));
         while (named.find()) {
             found++;
             if (!parses(named.group(1).strip())) {
@@ -96,6 +109,18 @@ class NamedCommandsTest {
             }
         }
         return found;
+    }
+
+    /** A remedy may refer to a command by its name alone. */
+    private static boolean isCommandName(List<String> words) {
+        CommandLine command = HACTL;
+        for (String word : words) {
+            command = command.getSubcommands().get(word);
+            if (command == null) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** The words up to some word are a whole command, and what follows is a part of the sentence. */
@@ -118,7 +143,8 @@ class NamedCommandsTest {
             while (parsed.hasSubcommand()) {
                 parsed = parsed.subcommand();
             }
-            return parsed.commandSpec().subcommands().isEmpty();
+            return parsed.commandSpec().subcommands().isEmpty()
+                    || parsed.commandSpec().userObject() instanceof ArbiterCommand;
         } catch (CommandLine.ParameterException e) {
             return false;
         }

@@ -16,6 +16,9 @@ import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.PolicyChange;
 import org.haarbiter.admin.StatusView;
 import org.haarbiter.admin.SwitchView;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.junit.jupiter.api.Test;
 
 class RecordReaderTest {
@@ -69,6 +72,21 @@ class RecordReaderTest {
         assertThatThrownBy(() -> reader.read(json + "}", ErrorView.class))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("ErrorView lacks the fields [leader]");
+    }
+
+    @Test
+    void readsProblems() throws IOException {
+        for (Severity severity : Severity.values()) {
+            Problem problem = new Problem(ProblemCode.DISK_FULL, severity, "db-1", "Full.", "Free space.", "ack a");
+            assertThat(reader.read(new ObjectMapper().writeValueAsString(problem), Problem.class))
+                    .isEqualTo(problem);
+        }
+        assertThat(reader.read(
+                        "{\"code\": \"LATER\", \"severity\": \"critical\", \"message\": \"New.\"}", Problem.class))
+                .isEqualTo(Problem.critical(ProblemCode.UNKNOWN_PROBLEM, "New.", ""));
+        assertThatThrownBy(() -> reader.read("{\"code\": \"DISK_FULL\", \"severity\": \"bad\"}", Problem.class))
+                .isInstanceOf(IOException.class)
+                .hasMessageContaining("got 'bad'");
     }
 
     @Test

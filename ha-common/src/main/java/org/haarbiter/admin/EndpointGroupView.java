@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.words.Problem;
 
 /**
  * A group of endpoints. {@code GET /v1/endpoints/NAME}.
@@ -12,15 +13,14 @@ import java.util.TreeMap;
  * @param settings the settings that an operator has made
  * @param endpoints in the order of their names
  * @param shares each endpoint's part of a region's traffic in thousandths, by region (empty name: clients of no region) and endpoint
- * @param problems sentences, each with what to do; empty while all is well
+ * @param problems worst first; empty while all endpoints are healthy
  */
 public record EndpointGroupView(
         String name,
         EndpointsChange settings,
         List<EndpointView> endpoints,
         SortedMap<String, SortedMap<String, Integer>> shares,
-        List<String> problems)
-        implements WithProblems {
+        List<Problem> problems) {
 
     /** Copies the collections. */
     public EndpointGroupView {

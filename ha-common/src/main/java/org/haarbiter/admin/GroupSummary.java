@@ -2,6 +2,7 @@ package org.haarbiter.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param health the members in figures
  * @param names {@code served}, {@code pending} or {@code none}: whether DNS shows the primary
  * @param awaited while the group isn't adopted: addresses of servers that an operator announced and that no agent speaks for yet
- * @param problems sentences, the worst first, each with what to do
+ * @param problems as in {@link GroupView}
  * @param scheduled the planned switch that is to come; null for none
  * @param terms what operators have set for the group
  * @param proved the newest switch of the last year by which another member took over; null if there was none
@@ -29,11 +30,10 @@ public record GroupSummary(
         @JsonUnwrapped Health health,
         String names,
         List<String> awaited,
-        List<String> problems,
+        List<Problem> problems,
         @Nullable ScheduledView scheduled,
         @JsonUnwrapped Terms terms,
-        WhyView.@Nullable Proof proved)
-        implements WithProblems {
+        WhyView.@Nullable Proof proved) {
     /** Copies the lists. */
     public GroupSummary {
         awaited = List.copyOf(awaited);

@@ -2,6 +2,7 @@ package org.haarbiter.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param orders the operators' orders and settings
  * @param members by name
  * @param names the group's DNS names
- * @param problems the problems of the group and its members, the worst first, each with what to do
+ * @param problems the problems of the group and its members, worst first
  * @param readiness whether the group could bear the loss of its primary now; null while it isn't adopted
  */
 public record GroupView(
@@ -29,9 +30,8 @@ public record GroupView(
         @JsonUnwrapped Orders orders,
         List<MemberView> members,
         NamesView names,
-        List<String> problems,
-        @Nullable ReadinessView readiness)
-        implements WithProblems {
+        List<Problem> problems,
+        @Nullable ReadinessView readiness) {
     /** Copies the lists. */
     public GroupView {
         members = List.copyOf(members);

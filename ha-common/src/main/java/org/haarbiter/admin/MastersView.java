@@ -2,6 +2,7 @@ package org.haarbiter.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
+import org.haarbiter.words.Problem;
 
 /**
  * The masters. {@code GET /v1/masters}.
@@ -13,7 +14,7 @@ import java.util.List;
  * @param appliedIndex how far the answering master has applied the log
  * @param masters every voting member
  * @param dates of the answering master
- * @param problems sentences, each with what to do
+ * @param problems worst first
  */
 public record MastersView(
         String cluster,
@@ -23,8 +24,7 @@ public record MastersView(
         long appliedIndex,
         List<MasterView> masters,
         @JsonUnwrapped Dates dates,
-        List<String> problems)
-        implements WithProblems {
+        List<Problem> problems) {
     /** Copies the lists. */
     public MastersView {
         masters = List.copyOf(masters);

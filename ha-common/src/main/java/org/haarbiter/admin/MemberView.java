@@ -2,6 +2,7 @@ package org.haarbiter.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param writes whether the member takes writes, and on what terms
  * @param replication the source that the member follows, and the data that it holds
  * @param agent the member's agent
- * @param problems sentences, each with what to do
+ * @param problems worst first
  */
 public record MemberView(
         String name,
@@ -30,7 +31,7 @@ public record MemberView(
         @JsonUnwrapped Writes writes,
         @JsonUnwrapped Replication replication,
         @JsonUnwrapped Agent agent,
-        List<String> problems) {
+        List<Problem> problems) {
     /** Copies the list. */
     public MemberView {
         problems = List.copyOf(problems);

@@ -1,6 +1,7 @@
 package org.haarbiter.admin;
 
 import java.util.List;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param wallMillis the time of this view, by the answering master's clock
  * @param groups by name
  * @param sites the data centres that have members of adopted groups, in the order of their names
- * @param problems the problems of the masters and of the fleet as a whole; a group's own are listed with the group
+ * @param problems the problems of the masters and of the fleet as a whole, worst first; a group's own are listed with the group
  */
 public record StatusView(
         String cluster,
@@ -29,8 +30,7 @@ public record StatusView(
         long wallMillis,
         List<GroupSummary> groups,
         List<SiteSummary> sites,
-        List<String> problems)
-        implements WithProblems {
+        List<Problem> problems) {
     /** Copies the lists. */
     public StatusView {
         masters = List.copyOf(masters);

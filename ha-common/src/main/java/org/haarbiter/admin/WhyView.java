@@ -1,7 +1,7 @@
 package org.haarbiter.admin;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import java.util.List;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,22 +22,15 @@ public record WhyView(
         String summary,
         List<String> protections,
         List<String> figures,
-        List<String> problems,
+        List<Problem> problems,
         @Nullable Proof proved,
-        List<RuleView> rules)
-        implements WithProblems {
+        List<RuleView> rules) {
     /** Copies the lists. */
     public WhyView {
         protections = List.copyOf(protections);
         figures = List.copyOf(figures);
         problems = List.copyOf(problems);
         rules = List.copyOf(rules);
-    }
-
-    /** The {@link #protections} in parts, in the same order. */
-    @JsonProperty(access = JsonProperty.Access.READ_ONLY)
-    public List<Finding> protectionFindings() {
-        return Finding.of(protections);
     }
 
     /** A copy with the proof that the switch log gives. */

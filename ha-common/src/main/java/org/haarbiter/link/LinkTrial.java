@@ -9,6 +9,8 @@ import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.wire.LinkFrame;
 import org.haarbiter.wire.LinkWriter;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,19 +25,21 @@ public final class LinkTrial {
      *
      * @param tls null for an unencrypted link
      * @param group the group of the member whose agent has these certificate files
-     * @return the problem, with the remedy; null if there is none
+     * @return the problem; null if there is none
      */
-    public static @Nullable String problem(
+    public static @Nullable Problem problem(
             Endpoint master, @Nullable Tls tls, String group, String member, int limitMillis) {
         String own = tls == null ? null : tls.agentOf(group, member).problem(tls.own());
         if (own != null) {
-            return "the masters refuse this agent: " + own;
+            return rejected(
+                    "The masters reject this agent's certificate: " + own + ".",
+                    "Issue a certificate for this member with make-certs.sh.");
         }
         try (Socket plain = new Socket()) {
             plain.connect(new InetSocketAddress(master.host(), master.port()), limitMillis);
             plain.setSoTimeout(limitMillis);
             if (tls == null) {
-                return ping(plain, "it closed the connection (its log says why; does it have a section tls?)");
+                return ping(plain, master, linkDown("Master " + master + " closed the connection."));
             }
             try (SSLSocket socket = (SSLSocket)
                     tls.clientContext().getSocketFactory().createSocket(plain, master.host(), master.port(), true)) {
@@ -45,18 +49,28 @@ public final class LinkTrial {
                 socket.startHandshake();
                 String problem = tls.anyMaster().problem(CertificateNames.of(socket.getSession()));
                 if (problem != null) {
-                    return problem;
+                    return rejected(
+                            "The agent rejects the certificate of master " + master + ": " + problem + ".",
+                            "Give the agent and the master certificates of the same arbiter cluster.");
                 }
-                return ping(socket, "it doesn't take this agent's certificate (its log says why)");
+                return ping(
+                        socket,
+                        master,
+                        rejected(
+                                "Master " + master + " rejects this agent's certificate.",
+                                "Read the reason in the master's log."));
             }
         } catch (IOException e) {
-            return (tls == null ? "no answer: " : "no answer with TLS: ") + e.getMessage()
-                    + " (its log says more; does it have a section tls?)";
+            return tls == null
+                    ? linkDown("The connection to master " + master + " failed: " + e.getMessage() + ".")
+                    : rejected(
+                            "The TLS connection to master " + master + " failed: " + e.getMessage() + ".",
+                            "Read the master's log, and check that its settings have a tls section.");
         }
     }
 
     /** Returns null if the pong has this format version; otherwise the problem, which is {@code closed} if the master sent nothing. */
-    private static @Nullable String ping(Socket socket, String closed) throws IOException {
+    private static @Nullable Problem ping(Socket socket, Endpoint master, Problem closed) throws IOException {
         LinkWriter.ping().writeDelimitedTo(socket.getOutputStream());
         socket.getOutputStream().flush();
         // A pong is so short that its length takes one byte.
@@ -66,6 +80,22 @@ public final class LinkTrial {
         }
         int version =
                 LinkFrame.parseFrom(socket.getInputStream().readNBytes(length)).getFormatVersion();
-        return version == FormatVersion.CURRENT ? null : FormatVersion.peerMismatch("the master", version);
+        return version == FormatVersion.CURRENT
+                ? null
+                : Problem.critical(
+                        ProblemCode.FORMAT_VERSION_MISMATCH,
+                        FormatVersion.mismatch("Master " + master, version) + ".",
+                        "Install the same release on all masters and agents.");
+    }
+
+    private static Problem linkDown(String message) {
+        return Problem.warning(
+                ProblemCode.MASTER_LINK_DOWN,
+                message,
+                "Read the master's log. If its settings have a tls section, the agent needs one too.");
+    }
+
+    private static Problem rejected(String message, String remedy) {
+        return Problem.critical(ProblemCode.TLS_CERTIFICATE_REJECTED, message, remedy);
     }
 }

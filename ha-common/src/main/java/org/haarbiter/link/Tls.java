@@ -47,6 +47,8 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import org.haarbiter.settings.OwnerOnlyFile;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -254,29 +256,37 @@ public final class Tls {
         return names -> rules().agentOf(group, member).problem(names);
     }
 
-    /** The weaknesses that admit more peers than necessary, though the certificates are valid: sentences, each with the remedy. */
-    public List<String> weaknesses() {
+    /** The weaknesses that admit more peers than necessary, though the certificates are valid. */
+    public List<Problem> weaknesses() {
         // Only masters are told their cluster; agents are in that of their certificate.
         String nobody =
                 settings.rules().cluster() == null ? null : rules().anyMaster().problem(own());
         if (nobody != null) {
-            return List.of("agents and the other masters don't believe this one: " + nobody);
+            return List.of(Problem.critical(
+                    ProblemCode.TLS_CERTIFICATE_REJECTED,
+                    "Agents and the other masters do not trust this master: " + nobody + ".",
+                    "Issue a master certificate for this arbiter cluster with make-certs.sh."));
         }
         if (rules().cluster() == null) {
-            return List.of(
-                    settings.certificate()
-                            + " names no cluster, so this agent and the masters reject each other (issue a new one: make-certs.sh --cluster ID)");
+            return List.of(Problem.critical(
+                    ProblemCode.TLS_CERTIFICATE_REJECTED,
+                    settings.certificate() + " names no cluster, so this agent and the masters reject each other.",
+                    "Issue a new certificate with make-certs.sh --cluster ID."));
         }
-        return Stream.of(
-                        settings.verifyHost()
-                                ? ""
-                                : "whoever has a certificate may answer in the place of another host (verify-host: true, once all"
-                                        + " certificates name their hosts)",
-                        settings.refused() == null
-                                ? "a stolen certificate can't be locked out without a restart (refused: FILE, which may be empty)"
-                                : "")
-                .filter(each -> !each.isEmpty())
-                .toList();
+        List<Problem> found = new ArrayList<>();
+        if (!settings.verifyHost()) {
+            found.add(Problem.warning(
+                    ProblemCode.TLS_SETTINGS_WEAK,
+                    "Host names are not verified, so the holder of any valid certificate can impersonate another host.",
+                    "Set verify-host: true once all certificates name their hosts."));
+        }
+        if (settings.refused() == null) {
+            found.add(Problem.warning(
+                    ProblemCode.TLS_SETTINGS_WEAK,
+                    "No revocation file is configured, so a stolen certificate cannot be revoked without a restart.",
+                    "Set refused: FILE in the tls section. The file may be empty."));
+        }
+        return found;
     }
 
     private static Loaded loaded(TlsSettings settings, Content content) {

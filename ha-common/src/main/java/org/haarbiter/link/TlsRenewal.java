@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -51,17 +53,21 @@ public final class TlsRenewal implements AutoCloseable {
      * The problems that an operator should mend: unusable files, a certificate that expires within two weeks, or admitting more peers
      * than necessary.
      */
-    public List<String> problems() {
+    public List<Problem> problems() {
         String problem = tls.problem();
         if (!problem.isEmpty()) {
-            return List.of("tls: " + problem);
+            return List.of(Problem.warning(
+                    ProblemCode.TLS_FILES_UNUSABLE,
+                    "The TLS files cannot be loaded: " + problem + ".",
+                    "Fix the files. They are reloaded without a restart."));
         }
-        List<String> found = new ArrayList<>();
-        tls.weaknesses().forEach(weakness -> found.add("tls: " + weakness));
+        List<Problem> found = new ArrayList<>(tls.weaknesses());
         Instant expires = tls.expires();
         if (!clock.instant().isBefore(expires.minus(SOON))) {
-            found.add("tls: the first certificate of its files ends at " + expires
-                    + " (renew it; it is taken from its file without a restart)");
+            found.add(Problem.warning(
+                    ProblemCode.TLS_CERTIFICATE_EXPIRING,
+                    "A certificate in the TLS files expires at " + expires + ".",
+                    "Renew the certificate. It is reloaded without a restart."));
         }
         return found;
     }
@@ -83,7 +89,7 @@ public final class TlsRenewal implements AutoCloseable {
                     && !problems().isEmpty()
                     && (reminded.equals(Instant.MIN) || !now.isBefore(reminded.plus(REMIND)))) {
                 reminded = now;
-                problems().forEach(LOG::warn);
+                problems().forEach(each -> LOG.warn("{}", each));
             }
         } catch (RuntimeException e) {
             // A scheduled task that throws is never run again, and nobody hears of it.

@@ -34,7 +34,8 @@ public final class FormatVersion {
                 + "; run the release that wrote it, or remove this master from the cluster and add it again with an empty data directory";
     }
 
-    private static String mismatch(String subject, int found) {
+    /** The fact alone, without a remedy or a full stop. */
+    public static String mismatch(String subject, int found) {
         return subject + (found == NONE ? " has no format version" : " has format version " + found)
                 + ", but this process requires format version " + CURRENT;
     }

@@ -1,9 +1,12 @@
 package org.haarbiter.wire;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.ClusterNode;
@@ -19,11 +22,14 @@ import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Setup;
+import org.haarbiter.words.Severity;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +41,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LinkReader {
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9._:%-]{0," + WireLimits.NAME + "}");
+
+    private static final Map<String, ProblemCode> CODES =
+            Arrays.stream(ProblemCode.values()).collect(Collectors.toUnmodifiableMap(ProblemCode::name, code -> code));
 
     private @Nullable PositionKind lastKind;
     private String lastText = "";
@@ -127,14 +136,15 @@ public final class LinkReader {
 
     private Sighting sighting(SightingMessage message) throws WireException {
         PositionKind kind = kind(message.getPositionKindValue(), message.getPositionKind());
+        Sighting.Speaker speaker = new Sighting.Speaker(
+                name("sighting.group", message.getGroup()),
+                name("sighting.member", message.getMember()),
+                bounded("sighting.site", message.getSite(), WireLimits.NAME),
+                bounded("sighting.engine", message.getEngine(), WireLimits.NAME),
+                kind,
+                endpoint("sighting.address", message.hasAddress(), message.getAddress()));
         return new Sighting(
-                new Sighting.Speaker(
-                        name("sighting.group", message.getGroup()),
-                        name("sighting.member", message.getMember()),
-                        bounded("sighting.site", message.getSite(), WireLimits.NAME),
-                        bounded("sighting.engine", message.getEngine(), WireLimits.NAME),
-                        kind,
-                        endpoint("sighting.address", message.hasAddress(), message.getAddress())),
+                speaker,
                 new ServerStatus(
                         state(message.getStateValue(), message.getState()),
                         bounded("sighting.detail", message.getDetail(), WireLimits.SENTENCE),
@@ -168,11 +178,43 @@ public final class LinkReader {
                 peering(message.getPeering()),
                 guard(message.getGuard()),
                 message.hasNode() ? node(kind, message.getNode()) : null,
-                sentences("sighting.problems", message.getProblemsList()),
-                fitness(kind, message.getFitness()));
+                speaker.attribute(problems("sighting.problems", message.getProblemsList())),
+                fitness(speaker, message.getFitness()));
     }
 
-    private Fitness fitness(PositionKind kind, FitnessMessage message) throws WireException {
+    /**
+     * A newer agent may send a code or a severity that this version lacks. Rejecting its heartbeat would make a healthy member
+     * unreachable, so such a code becomes {@link ProblemCode#UNKNOWN_PROBLEM}, and such a severity a warning.
+     */
+    private static List<Problem> problems(String field, List<ProblemMessage> messages) throws WireException {
+        if (messages.size() > WireLimits.SENTENCES) {
+            throw new WireException(field, messages.size() + " problems", "at most " + WireLimits.SENTENCES);
+        }
+        List<Problem> problems = new ArrayList<>();
+        for (ProblemMessage each : messages) {
+            String name = bounded(field + ".code", each.getCode(), WireLimits.NAME);
+            String text = bounded(field + ".message", each.getMessage(), WireLimits.PROBLEM_TEXT);
+            ProblemCode code = CODES.get(name);
+            problems.add(new Problem(
+                    code == null ? ProblemCode.UNKNOWN_PROBLEM : code,
+                    severity(each.getSeverity()),
+                    "",
+                    code == null ? name + ": " + text : text,
+                    bounded(field + ".remedy", each.getRemedy(), WireLimits.PROBLEM_TEXT),
+                    ""));
+        }
+        return problems;
+    }
+
+    private static Severity severity(SeverityMessage message) {
+        return switch (message) {
+            case SEVERITY_INFO -> Severity.INFO;
+            case SEVERITY_WARNING, UNRECOGNIZED -> Severity.WARNING;
+            case SEVERITY_CRITICAL -> Severity.CRITICAL;
+        };
+    }
+
+    private Fitness fitness(Sighting.Speaker speaker, FitnessMessage message) throws WireException {
         checkPeers("sighting.fitness.unreached", message.getUnreachedCount());
         TreeMap<String, Unreached> unreached = new TreeMap<>();
         for (UnreachedMessage each : message.getUnreachedList()) {
@@ -183,9 +225,9 @@ public final class LinkReader {
                             each.getRefused()));
         }
         return new Fitness(
-                sentences("sighting.fitness.obstacles", message.getObstaclesList()),
+                speaker.attribute(problems("sighting.fitness.obstacles", message.getObstaclesList())),
                 unreached,
-                position("sighting.fitness.purged", kind, message.getPurged()),
+                position("sighting.fitness.purged", speaker.positionKind(), message.getPurged()),
                 positive("sighting.fitness.lost_millis_and_one", message.getLostMillisAndOne()) - 1,
                 message.getEmpty(),
                 message.getRefusesReaders(),

@@ -16,9 +16,11 @@ import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
+import org.haarbiter.words.Severity;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -211,7 +213,7 @@ public final class LinkWriter {
         if (node != null) {
             message.setNode(message(node));
         }
-        addSentences(sighting.problems(), message::addProblems);
+        addProblems(sighting.problems(), message::addProblems);
         return message.build();
     }
 
@@ -224,7 +226,7 @@ public final class LinkWriter {
         if (!fitness.setup().equals(Setup.UNKNOWN)) {
             message.setSetup(message(fitness.setup()));
         }
-        addSentences(fitness.obstacles(), message::addObstacles);
+        addProblems(fitness.obstacles(), message::addObstacles);
         fitness.unreached()
                 .forEach((member, why) -> message.addUnreached(UnreachedMessage.newBuilder()
                         .setMember(member)
@@ -242,6 +244,32 @@ public final class LinkWriter {
 
     private static NamedTextMessage named(String name, String text) {
         return NamedTextMessage.newBuilder().setName(name).setText(text).build();
+    }
+
+    /** If there are too many problems, the least severe ones are left out. */
+    private static void addProblems(List<Problem> problems, Consumer<ProblemMessage> message) {
+        List<Problem> sent = problems.size() <= WireLimits.SENTENCES
+                ? problems
+                : problems.stream()
+                        .sorted(Problem.WORST_FIRST)
+                        .limit(WireLimits.SENTENCES)
+                        .toList();
+        for (Problem problem : sent) {
+            message.accept(ProblemMessage.newBuilder()
+                    .setCode(problem.code().name())
+                    .setSeverity(message(problem.severity()))
+                    .setMessage(Printable.cut(problem.message(), WireLimits.PROBLEM_TEXT))
+                    .setRemedy(Printable.cut(problem.remedy(), WireLimits.PROBLEM_TEXT))
+                    .build());
+        }
+    }
+
+    private static SeverityMessage message(Severity severity) {
+        return switch (severity) {
+            case INFO -> SeverityMessage.SEVERITY_INFO;
+            case WARNING -> SeverityMessage.SEVERITY_WARNING;
+            case CRITICAL -> SeverityMessage.SEVERITY_CRITICAL;
+        };
     }
 
     private static void addSentences(List<String> sentences, Consumer<String> message) {

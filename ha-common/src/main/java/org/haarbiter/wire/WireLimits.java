@@ -6,13 +6,15 @@ public final class WireLimits {
     public static final int FRAME_BYTES = 1 << 20;
     /** The longest frame between the agents of a group. It holds a name, some numbers and a sentence. */
     public static final int PEER_FRAME_BYTES = 8 << 10;
-    /** The most fields in a frame, nested fields included. The longest lists that are allowed make some 2,500. */
+    /** The most fields in a frame, nested fields included. The longest lists that are allowed make some 2,800. */
     public static final int FIELDS = 5_000;
     /** The longest name of a group, member, site or engine, and the longest identity or version. */
     public static final int NAME = 255;
     /** The longest sentence for people. Longer ones are cut by the sender. */
     public static final int SENTENCE = 2000;
-    /** The most sentences in a list. Further ones are left out by the sender. */
+    /** The longest message of a problem, and the longest remedy. Longer ones are cut by the sender. */
+    public static final int PROBLEM_TEXT = SENTENCE / 2;
+    /** The most sentences or problems in a list. Further ones are left out by the sender. */
     public static final int SENTENCES = 32;
     /** The longest position. Two positions and all sentences fit into a frame. */
     public static final int POSITION = 200_000;

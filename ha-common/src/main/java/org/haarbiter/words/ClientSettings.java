@@ -70,6 +70,9 @@ final class ClientSettings {
 
     private static final Pattern PLAIN = Pattern.compile("-?\\d+(\\.\\d+)?|ON|OFF");
 
+    /** The remedy where the primary's value is not safe to put into a statement. */
+    private static final String SET_MANUALLY = "Set it to the primary's value.";
+
     private ClientSettings() {}
 
     /**
@@ -80,108 +83,146 @@ final class ClientSettings {
      * @param primary the name or the address of the server that has the value {@code there}
      * @return null where no client would mind
      */
-    static @Nullable String difference(String name, String here, String there, String primary) {
-        String since = (VITAL.contains(name) ? "" : Sighting.NOTE) + name + " is " + shown(here) + ", and on " + primary
-                + " " + shown(there) + ": ";
+    static @Nullable Problem difference(String name, String here, String there, String primary) {
+        String values = name + " is " + shown(here) + ", but " + shown(there) + " on " + primary + ".";
         return switch (name) {
             case Setup.DATABASES ->
-                "databases is " + here + ", and on " + primary + " " + there
-                        + " (must be alike): changes of a database that a replica lacks end in another one there: mend the"
-                        + " configuration file, and restart the server";
+                Problem.warning(
+                        ProblemCode.CONFIGURATION_DRIFT,
+                        values + " A replica applies changes to a database that it lacks to another database.",
+                        "Set the same value in the configuration file and restart the server.");
             case Setup.MODULES -> {
                 String lacking = without(there, here);
                 yield lacking.isEmpty()
                         ? null
-                        : "once promoted it would refuse commands: it lacks modules that " + primary + " has: "
-                                + lacking + " (a line 'loadmodule FILE' for each, and restart the server)";
+                        : Problem.warning(
+                                ProblemCode.MISSING_EXTENSIONS,
+                                "Modules of " + primary + " are not loaded: " + lacking
+                                        + ". The server would reject their commands after a promotion.",
+                                "Add a line 'loadmodule FILE' for each module and restart the server.");
             }
             case Setup.RENAMED -> {
                 String lacking = without(here, there);
                 yield lacking.isEmpty()
                         ? null
-                        : "once promoted it would refuse commands that " + primary + " takes: " + lacking
-                                + ": remove 'rename-command' from its configuration file, and restart it";
+                        : Problem.warning(
+                                ProblemCode.CONFIGURATION_DRIFT,
+                                "After a promotion the server would reject commands that " + primary + " accepts: "
+                                        + lacking + ".",
+                                "Remove 'rename-command' from the configuration file and restart the server.");
             }
             case Setup.PLUGINS -> {
                 String lacking = plugins(here, there);
                 yield lacking.isEmpty()
                         ? null
-                        // A replica that refuses writes refuses INSTALL PLUGIN, too.
-                        : Sighting.NOTE + "it lacks plugins of " + primary + ": "
-                                + (HARMLESS.matcher(lacking).matches()
-                                        ? "write plugin_load_add='" + lacking.replace(',', ';')
-                                                + "' into its configuration file, and restart it"
-                                        : "load them here, too");
+                        : Problem.info(
+                                ProblemCode.MISSING_EXTENSIONS,
+                                "Plugins of " + primary + " are not loaded.",
+                                // A replica that refuses writes refuses INSTALL PLUGIN, too.
+                                HARMLESS.matcher(lacking).matches()
+                                        ? configure("plugin_load_add='" + lacking.replace(',', ';') + "'")
+                                        : "Compare SHOW PLUGINS on both servers and load the missing plugins.");
             }
             case Setup.MODES -> modes(here, there, primary);
             // A host's time zone has another name in summer, and one zone has several names.
             case Setup.TIME_ZONE ->
                 last(here).equals(last(there))
                         ? null
-                        : Sighting.NOTE + "its time zone is " + last(here) + " minutes ahead of UTC, that of " + primary
-                                + " " + last(there) + ": " + zone(here, there);
+                        : drift(
+                                name,
+                                "The time zone is " + last(here) + " minutes ahead of UTC, but " + last(there)
+                                        + " minutes on " + primary + ".",
+                                zone(here, there));
             case Setup.TIME_ZONE_NAMES ->
                 here.equals("1")
                         ? null
-                        : Sighting.NOTE + "it knows no time zones by name, unlike " + primary
-                                + ": there: mysql_tzinfo_to_sql /usr/share/zoneinfo | mysql mysql";
+                        : drift(
+                                name,
+                                "The time zone tables are empty, unlike those of " + primary + ".",
+                                "On the primary, run: mysql_tzinfo_to_sql /usr/share/zoneinfo | mysql mysql");
             case Setup.UNCOPIED -> null; // No client's business.
-            case Setup.TABLES -> unlike("tables", "SHOW TABLES", without(there, here), primary);
-            case Setup.INDEXES -> {
-                String found = unlike("indexes", "SHOW CREATE TABLE", without(there, here), primary);
-                yield found == null ? null : Sighting.NOTE + found;
-            }
+            case Setup.TABLES -> schemaDrift(Severity.WARNING, "tables", "SHOW TABLES", without(there, here), primary);
+            case Setup.INDEXES ->
+                schemaDrift(Severity.INFO, "indexes", "SHOW CREATE TABLE", without(there, here), primary);
             case Setup.READ_ONLY -> {
                 String closed = names(without(here, there));
                 yield closed.isEmpty()
                         ? null
-                        : "once promoted it would refuse writes to " + closed
-                                + ": SET sql_log_bin=0; SET GLOBAL super_read_only=0; ALTER SCHEMA "
-                                + (HARMLESS.matcher(closed).matches() && !closed.contains(",") ? closed : "...")
-                                + " READ ONLY=0; SET GLOBAL super_read_only=1";
+                        : Problem.warning(
+                                ProblemCode.SCHEMA_DRIFT,
+                                "After a promotion the server would reject writes to " + closed + ", which " + primary
+                                        + " accepts.",
+                                "Run: SET sql_log_bin=0; SET GLOBAL super_read_only=0; ALTER SCHEMA "
+                                        + (HARMLESS.matcher(closed).matches() && !closed.contains(",") ? closed : "...")
+                                        + " READ ONLY=0; SET GLOBAL super_read_only=1");
             }
             case Setup.COMPONENTS -> {
                 String lacking = names(without(there, here));
                 yield lacking.isEmpty()
                         ? null
-                        : Sighting.NOTE + "it lacks components of " + primary + ", which statements may need: "
-                                + (HARMLESS.matcher(lacking).matches()
-                                        ? "SET sql_log_bin=0; SET GLOBAL super_read_only=0; INSTALL COMPONENT 'file://"
+                        : Problem.info(
+                                ProblemCode.MISSING_EXTENSIONS,
+                                "Components of " + primary + " are not installed, and statements may need them.",
+                                HARMLESS.matcher(lacking).matches()
+                                        ? "Run: SET sql_log_bin=0; SET GLOBAL super_read_only=0; INSTALL COMPONENT 'file://"
                                                 + lacking.replace(", ", "', 'file://")
                                                 + "'; SET GLOBAL super_read_only=1"
-                                        : "install them here, too");
+                                        : "Compare mysql.component on both servers and install the missing components.");
             }
             case Setup.LOCAL_ACCOUNTS -> {
                 String lacking = names(without(there, here));
                 yield lacking.isEmpty()
                         ? null
-                        : Sighting.NOTE + "it lacks accounts that " + primary + " has for its own host: " + lacking
-                                + " (triggers that run as them would fail: there CREATE USER IF NOT EXISTS, and GRANT again)";
+                        : Problem.info(
+                                ProblemCode.ACCOUNT_DRIFT,
+                                "Local accounts of " + primary + " are missing: " + lacking
+                                        + ". Triggers that run as these accounts would fail after a promotion.",
+                                "On the primary, run CREATE USER IF NOT EXISTS and GRANT again for each account.");
             }
             case "require_secure_transport" ->
                 here.equals("OFF")
                         ? null
-                        : Sighting.NOTE + "it refuses clients without TLS, unlike " + primary + ": SET GLOBAL " + name
-                                + "=0";
+                        : drift(
+                                name,
+                                "The server rejects clients without TLS, unlike " + primary + ".",
+                                sql(name, "0"));
             case "tls_version" -> {
                 String lacking = without(there, here);
                 yield lacking.isEmpty()
                         ? null
-                        : "it refuses " + lacking + ", which " + primary
-                                + " speaks with clients and replicas: write tls_version=" + there
-                                + " into its configuration file, and restart it";
+                        : drift(
+                                name,
+                                "The server rejects " + lacking + ", which " + primary
+                                        + " accepts from clients and replicas.",
+                                configure("tls_version=" + there));
             }
-            case "max_connections" -> number(here) * FEWER < number(there) ? since + sql(name, there) : null;
+            case "max_connections" ->
+                number(here) * FEWER < number(there) ? drift(name, values, sql(name, there)) : null;
             case "collation_server" ->
                 // Newer servers call the same by another name.
                 here.replaceFirst("^utf8_", "utf8mb3_").equals(there.replaceFirst("^utf8_", "utf8mb3_"))
                         ? null
-                        : since + sql(name, there);
+                        : drift(name, values, sql(name, there));
             // MySQL takes another value only with an empty data directory.
-            case "lower_case_table_names" -> since + "initialize this server again with that value";
-            case "maxclients" -> number(here) * FEWER < number(there) ? since + redis(name, there) : null;
-            default -> matters(name, here, there) ? since + mend(name, there) : null;
+            case "lower_case_table_names" ->
+                drift(name, values, "Initialize this server again with the primary's value.");
+            case "maxclients" -> number(here) * FEWER < number(there) ? drift(name, values, redis(name, there)) : null;
+            default -> matters(name, here, there) ? drift(name, values, mend(name, there)) : null;
         };
+    }
+
+    /** The problem of a Redis replica that already holds more than its {@code maxmemory}, which is lower than the primary's. */
+    static Problem memoryTooSmall(String here, String there, String primary) {
+        return Problem.warning(
+                ProblemCode.REPLICA_MEMORY_TOO_SMALL,
+                "maxmemory is " + shown(here) + ", but " + shown(there) + " on " + primary
+                        + ". The replica is promoted last, because it would evict keys or reject writes immediately.",
+                redis(Setup.MEMORY, there));
+    }
+
+    private static Problem drift(String setting, String message, String remedy) {
+        return Problem.info(ProblemCode.CONFIGURATION_DRIFT, message, remedy)
+                .withSeverity(VITAL.contains(setting) ? Severity.WARNING : Severity.INFO);
     }
 
     /** True if a client of the primary would mind this replica's value once it is connected to the replica. */
@@ -199,16 +240,20 @@ final class ClientSettings {
     }
 
     /**
-     * The sentence about tables or indexes that differ from the primary's; null if no database differs.
+     * The problem of tables or indexes that differ from the primary's; null if no database differs.
      *
      * @param databases the databases that differ, as {@link Setup#listed} writes them
      */
-    private static @Nullable String unlike(String what, String statement, String databases, String primary) {
+    private static @Nullable Problem schemaDrift(
+            Severity severity, String what, String statement, String databases, String primary) {
         String others = names(databases);
         return others.isEmpty()
                 ? null
-                : "it hasn't the same " + what + " as " + primary + " in " + others + ": compare " + statement
-                        + " there and here; hactl rebuild gives it a copy of all";
+                : Problem.info(
+                                ProblemCode.SCHEMA_DRIFT,
+                                "The " + what + " in " + others + " differ from those on " + primary + ".",
+                                "Compare " + statement + " on both servers, or copy all data with hactl rebuild.")
+                        .withSeverity(severity);
     }
 
     /** The names in a list that {@link Setup#listed} wrote. */
@@ -224,7 +269,7 @@ final class ClientSettings {
 
     private static String zone(String here, String there) {
         return here.startsWith("SYSTEM ") && there.startsWith("SYSTEM ")
-                ? "set the host's as there, and restart the server"
+                ? "Set the host's time zone to that of the primary's host and restart the server."
                 : sql(Setup.TIME_ZONE, there.split(" ", 2)[0]);
     }
 
@@ -236,40 +281,46 @@ final class ClientSettings {
                 .collect(Collectors.joining(","));
     }
 
-    private static String modes(String here, String there, String primary) {
+    private static Problem modes(String here, String there, String primary) {
         String surplus = without(here, there);
         if (!surplus.isEmpty()) {
-            return Sighting.NOTE + "sql_mode has " + surplus + ", unlike " + primary + ": " + sql(Setup.MODES, there);
+            return drift(Setup.MODES, "sql_mode has " + surplus + ", unlike " + primary + ".", sql(Setup.MODES, there));
         }
         String lacking = without(there, here);
-        return Sighting.NOTE + "sql_mode lacks " + lacking + ", unlike " + primary + ": "
-                + (HARMLESS.matcher(lacking).matches()
-                        ? "SET GLOBAL sql_mode=CONCAT(@@GLOBAL.sql_mode,'," + lacking + "')"
+        return drift(
+                Setup.MODES,
+                "sql_mode lacks " + lacking + ", unlike " + primary + ".",
+                HARMLESS.matcher(lacking).matches()
+                        ? "Run: SET GLOBAL sql_mode=CONCAT(@@GLOBAL.sql_mode,'," + lacking + "')"
                         : sql(Setup.MODES, there));
+    }
+
+    private static String configure(String options) {
+        return "Add " + options + " to the configuration file and restart the server.";
     }
 
     /** The remedy for a setting, chosen by its name: names of MySQL and MariaDB have underscores, names of Redis have hyphens. */
     private static String mend(String name, String value) {
         if (OF_START.contains(name)) {
             return name.equals("have_ssl")
-                    ? "write ssl_cert, ssl_key and ssl_ca into its configuration file, and restart it"
-                    : "write it as there into the configuration file, and restart the server";
+                    ? configure("ssl_cert, ssl_key and ssl_ca")
+                    : configure("the primary's value");
         }
         return name.contains("_") || name.equals("autocommit") ? sql(name, value) : redis(name, value);
     }
 
     private static String sql(String name, String value) {
         if (!HARMLESS.matcher(value).matches()) {
-            return "set it as there";
+            return SET_MANUALLY;
         }
-        return "SET GLOBAL " + name + "="
+        return "Run: SET GLOBAL " + name + "="
                 + (PLAIN.matcher(value.toUpperCase(Locale.ROOT)).matches() ? value : "'" + value + "'");
     }
 
     private static String redis(String name, String value) {
         return HARMLESS.matcher(value).matches() && !value.contains(" ")
-                ? "CONFIG SET " + name + " " + shown(value) + ", also in the configuration file"
-                : "set it as there";
+                ? "Update the configuration file and run: CONFIG SET " + name + " " + shown(value)
+                : SET_MANUALLY;
     }
 
     /** The items that only the first list has, in its order. */

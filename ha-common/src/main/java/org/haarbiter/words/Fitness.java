@@ -9,8 +9,7 @@ import java.util.TreeMap;
  * The facts for or against a server as a primary, beyond its present state. Its agent finds them out while the server is a
  * replica, so that an operator reads them before a failure and not during one.
  *
- * @param obstacles why the server couldn't do a primary's work, one sentence each, with the statement that mends it. While there is
- *     an obstacle, the server isn't promoted automatically
+ * @param obstacles the promotion blockers. While there is one, the server is not promoted automatically
  * @param unreached the members of the group that a replica beside this agent couldn't follow, by name
  * @param purged the history that the server can't hand out to a replica any more, in the engine's own form; empty if it has all, or
  *     that isn't known
@@ -21,19 +20,13 @@ import java.util.TreeMap;
  * @param setup the accounts and settings that should be as on the primary, and aren't replicated
  */
 public record Fitness(
-        List<String> obstacles,
+        List<Problem> obstacles,
         SortedMap<String, Unreached> unreached,
         String purged,
         long lostMillis,
         boolean empty,
         boolean refusesReaders,
         Setup setup) {
-
-    /** The placeholder for the group and member in a command that mends a server. The engine that writes it doesn't know these names. */
-    private static final String NAMES = "GROUP MEMBER";
-
-    /** The command that mends a server that must be rebuilt and doesn't follow. */
-    public static final String REBUILD = "hactl rebuild GROUP MEMBER --reason ...";
 
     /** Nothing is known against the server, nor for it. */
     public static final Fitness UNKNOWN = new Fitness(List.of(), Collections.emptySortedMap(), "", -1, false);
@@ -46,7 +39,7 @@ public record Fitness(
 
     /** The fitness of a server that takes readers, and whose setup isn't compared. */
     public Fitness(
-            List<String> obstacles,
+            List<Problem> obstacles,
             SortedMap<String, Unreached> unreached,
             String purged,
             long lostMillis,
@@ -55,17 +48,8 @@ public record Fitness(
     }
 
     /** A copy with other obstacles. */
-    public Fitness withObstacles(List<String> others) {
+    public Fitness withObstacles(List<Problem> others) {
         return new Fitness(others, unreached, purged, lostMillis, empty, refusesReaders, setup);
-    }
-
-    /** A copy with the group's and member's names filled into the commands of its obstacles. */
-    public Fitness named(String group, String member) {
-        return obstacles.isEmpty()
-                ? this
-                : withObstacles(obstacles.stream()
-                        .map(sentence -> sentence.replace(NAMES, group + " " + member))
-                        .toList());
     }
 
     /** A copy with another set of members that can't be followed from here. */

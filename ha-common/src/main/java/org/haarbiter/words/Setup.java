@@ -158,10 +158,10 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
      * The ways in which this replica would serve the primary's clients differently from the primary.
      *
      * @param primary the setup of the server that is called {@code name}
-     * @return sentences for an operator, each with what to do
+     * @return the problems, without a subject
      */
-    public List<String> differences(Setup primary, String name) {
-        List<String> found = new ArrayList<>();
+    public List<Problem> differences(Setup primary, String name) {
+        List<Problem> found = new ArrayList<>();
         if (!kind.isEmpty() && kind.equals(primary.kind)) {
             List<String> others = primary.accounts.entrySet().stream()
                     .filter(each -> !each.getValue().equals(accounts.get(each.getKey())))
@@ -170,11 +170,14 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
                     .map(Map.Entry::getKey)
                     .toList();
             if (!others.isEmpty()) {
-                found.add("once promoted it would refuse clients: accounts that aren't as on " + name + ": "
-                        + String.join(", ", others)
-                        + (kind.startsWith(SQL)
-                                ? " (there: CREATE USER IF NOT EXISTS, and GRANT again, as SHOW CREATE USER and SHOW GRANTS have it)"
-                                : " (ACL SETUSER here, with what ACL LIST says there)"));
+                found.add(
+                        Problem.warning(
+                                ProblemCode.ACCOUNT_DRIFT,
+                                "Accounts differ from those on " + name + ": " + String.join(", ", others)
+                                        + ". The server would reject their clients after a promotion.",
+                                kind.startsWith(SQL)
+                                        ? "On the primary, run CREATE USER IF NOT EXISTS and GRANT again, as SHOW CREATE USER and SHOW GRANTS print them."
+                                        : "Run ACL SETUSER on this server with the rules that ACL LIST prints on the primary."));
             }
         }
         primary.settings.forEach((setting, there) -> {
@@ -182,12 +185,11 @@ public record Setup(String kind, SortedMap<String, String> accounts, SortedMap<S
             if (here == null || here.equals(there)) {
                 return;
             }
-            String difference = ClientSettings.difference(setting, here, there, name);
+            Problem difference = setting.equals(MEMORY) && tooSmallFor(primary)
+                    ? ClientSettings.memoryTooSmall(here, there, name)
+                    : ClientSettings.difference(setting, here, there, name);
             if (difference != null) {
-                found.add(
-                        setting.equals(MEMORY) && settings.containsKey(OVERFULL)
-                                ? "is promoted last, since it would drop keys or refuse writes at once: " + difference
-                                : difference);
+                found.add(difference);
             }
         });
         return found;

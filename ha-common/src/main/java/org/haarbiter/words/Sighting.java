@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param node the node beside the agent, if the member is a cluster; null if it is one server. With a cluster, the other
  *     components describe the cluster as this node sees it. Only a {@code state} of dead, hung or starting and the {@code
  *     instance} are the node's own
- * @param problems sentences for an operator, each with what to do; shown by {@code hactl status}
+ * @param problems the problems that the agent has detected, other than the promotion blockers in {@code fitness}
  * @param fitness the facts for or against the server's promotion
  */
 public record Sighting(
@@ -35,15 +35,12 @@ public record Sighting(
         Peering peering,
         Guard guard,
         @Nullable ClusterNode node,
-        List<String> problems,
+        List<Problem> problems,
         Fitness fitness)
         implements ServerFacts {
 
     /** The {@link #priority} of a member that is promoted only if no other member could be. */
     public static final int LAST_PRIORITY = 10_000;
-
-    /** The prefix of a problem that harms only users of something that the agent can't see. The group still counts as healthy. */
-    public static final String NOTE = "note: ";
 
     /** Copies the list. */
     public Sighting {
@@ -61,7 +58,23 @@ public record Sighting(
      * @param address where clients and replicas reach the server
      */
     public record Speaker(
-            String group, String member, String site, String engine, PositionKind positionKind, Endpoint address) {}
+            String group, String member, String site, String engine, PositionKind positionKind, Endpoint address) {
+
+        /** Copies of these problems with this member as their subject, and with the {@code hactl} command that their code calls for. */
+        public List<Problem> attribute(List<Problem> problems) {
+            return problems.isEmpty()
+                    ? List.of()
+                    : problems.stream()
+                            .map(problem -> problem.about(member).withCommand(command(problem.code())))
+                            .toList();
+        }
+
+        private String command(ProblemCode code) {
+            return code == ProblemCode.REBUILD_REQUIRED || code == ProblemCode.REBUILD_INCOMPLETE
+                    ? "rebuild " + group + " " + member
+                    : "";
+        }
+    }
 
     /**
      * The goals that the agent has accepted and carried out.
@@ -221,7 +234,7 @@ public record Sighting(
     }
 
     /** A copy with other problems. */
-    public Sighting withProblems(List<String> others) {
+    public Sighting withProblems(List<Problem> others) {
         return with(guard, others, fitness);
     }
 
@@ -242,10 +255,10 @@ public record Sighting(
      * @param why one sentence with the evidence; may be empty
      * @param term the newest master term of which all agents behind this sighting have accepted a goal
      * @param unserving nodes that serve no clients, though the cluster may still count them in
-     * @param others sentences for an operator
+     * @param others the cluster's problems
      * @throws IllegalStateException where the member is one server
      */
-    public Sighting ofCluster(ServerState now, String why, long term, Set<String> unserving, List<String> others) {
+    public Sighting ofCluster(ServerState now, String why, long term, Set<String> unserving, List<Problem> others) {
         if (node == null) {
             throw new IllegalStateException("member " + member() + " is one server, not a cluster");
         }
@@ -265,7 +278,7 @@ public record Sighting(
                 fitness);
     }
 
-    private Sighting with(Guard otherGuard, List<String> others, Fitness otherFitness) {
+    private Sighting with(Guard otherGuard, List<Problem> others, Fitness otherFitness) {
         return new Sighting(
                 speaker,
                 server,

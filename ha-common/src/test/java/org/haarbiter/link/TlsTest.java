@@ -27,6 +27,8 @@ import org.haarbiter.settings.SettingsReader;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.wire.WireLimits;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -150,13 +152,14 @@ class TlsTest {
                 TlsRenewal renewal = new TlsRenewal(renewed, 20, Clock.systemUTC());
                 LinkClient stays = client(server, old)) {
             await("it connects", stays::connected);
-            assertThat(renewal.problems().toString()).contains("ends at").contains("renew it");
+            assertThat(renewal.problems()).extracting(Problem::code).contains(ProblemCode.TLS_CERTIFICATE_EXPIRING);
 
             Files.writeString(files.certificate(), "half a certi");
             await(
                     "the broken file is noticed",
                     () -> renewal.problems().toString().contains(files.certificate() + ": "));
-            assertThat(renewal.problems().toString()).contains("stays in use until " + renewed.expires());
+            assertThat(renewal.problems()).extracting(Problem::code).containsExactly(ProblemCode.TLS_FILES_UNUSABLE);
+            assertThat(renewal.problems().toString()).contains(renewed.expires().toString());
             try (LinkClient another = another(old)) {
                 await("it connects with what was read before", another::connected);
             }
@@ -164,7 +167,8 @@ class TlsTest {
             copy(after, files);
             await(
                     "the new files are taken",
-                    () -> !renewal.problems().toString().contains("stays in use"));
+                    () -> renewal.problems().stream()
+                            .noneMatch(problem -> problem.code() == ProblemCode.TLS_FILES_UNUSABLE));
             try (LinkClient another = another(young)) {
                 await("it connects by the new authority", another::connected);
             }
@@ -245,16 +249,20 @@ class TlsTest {
         Path refused = Files.createFile(directory.resolve("nobody"));
         assertThat(Tls.load(files).weaknesses())
                 .as("an agent")
+                .extracting(Problem::remedy)
                 .singleElement(STRING)
                 .contains("refused: FILE");
         assertThat(weaknesses(files, true, refused)).isEmpty();
-        assertThat(weaknesses(files, false, refused)).singleElement(STRING).contains("verify-host: true");
+        assertThat(weaknesses(files, false, refused))
+                .extracting(Problem::remedy)
+                .singleElement(STRING)
+                .contains("verify-host: true");
         assertThat(weaknesses(files, false, null))
                 .hasSize(2)
-                .allSatisfy(line -> assertThat(line).hasSizeLessThan(160));
+                .allMatch(problem -> problem.code() == ProblemCode.TLS_SETTINGS_WEAK);
     }
 
-    private static List<String> weaknesses(TlsSettings files, boolean verifyHost, @Nullable Path refused) {
+    private static List<Problem> weaknesses(TlsSettings files, boolean verifyHost, @Nullable Path refused) {
         return Tls.load(new TlsSettings(
                         files.certificate(), files.key(), files.ca(), verifyHost, PeerRules.USUAL, refused))
                 .weaknesses();
@@ -301,9 +309,10 @@ class TlsTest {
                 await("it connects", thief::connected);
                 await("it is out", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
                 assertThat(Instant.now()).isBetween(ends.minusSeconds(1), ends.plusSeconds(5));
-                assertThat(renewal.problems().toString())
+                assertThat(renewal.problems())
                         .as("its own ends in two days")
-                        .contains("renew it");
+                        .extracting(Problem::code)
+                        .contains(ProblemCode.TLS_CERTIFICATE_EXPIRING);
             }
         }
     }

@@ -3,7 +3,9 @@ package org.haarbiter.wire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.List;
 import java.util.function.Consumer;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
@@ -15,9 +17,12 @@ import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
+import org.haarbiter.words.Severity;
 import org.haarbiter.words.Sighting;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,6 +56,9 @@ class LinkCodecTest {
     @Test
     void longSentencesAreCutAndTheSightingIsHeard() throws Exception {
         String tooLong = "x".repeat(WireLimits.SENTENCE - 4) + "\uD83D\uDE00".repeat(10);
+        List<Problem> problems = new ArrayList<>(
+                Collections.nCopies(WireLimits.SENTENCES, Problem.warning(ProblemCode.DISK_FULL, tooLong, tooLong)));
+        problems.add(Problem.critical(ProblemCode.REDIS_WRITES_PAUSED, tooLong, tooLong));
         Sighting sighting = new Sighting(
                 new Sighting.Speaker("g", "m", "", "", PositionKind.MYSQL_GTID, new Endpoint("h", 1)),
                 new ServerStatus(ServerState.HUNG, tooLong, "", "", "", false),
@@ -62,13 +70,59 @@ class LinkCodecTest {
                 Peering.NONE,
                 Guard.NONE,
                 null,
-                Collections.nCopies(WireLimits.SENTENCES + 1, tooLong),
+                problems,
                 Fitness.UNKNOWN);
         LinkFrame frame = LinkFrame.parseFrom(
                 LinkWriter.frame(new Heartbeat(1, 2, sighting)).toByteArray());
         Sighting heard = reader.heartbeat(frame.getHeartbeat()).sighting();
         assertThat(heard.detail()).isEqualTo("x".repeat(WireLimits.SENTENCE - 4) + "...");
-        assertThat(heard.problems()).hasSize(WireLimits.SENTENCES).containsOnly(heard.detail());
+        String cut = "x".repeat(WireLimits.PROBLEM_TEXT - 3) + "...";
+        assertThat(heard.problems())
+                .hasSize(WireLimits.SENTENCES)
+                .allMatch(problem ->
+                        problem.message().equals(cut) && problem.remedy().equals(cut))
+                .as("the worst problem is not among those left out")
+                .anyMatch(problem -> problem.code() == ProblemCode.REDIS_WRITES_PAUSED);
+    }
+
+    @Test
+    void anUnknownCodeOrSeverityDoesNotMakeTheHeartbeatUnreadable() throws Exception {
+        ProblemMessage.Builder newer = ProblemMessage.newBuilder()
+                .setCode("NEWER_CODE")
+                .setMessage("Fact.")
+                .setRemedy("Fix.");
+        assertThat(received(newer.setSeverity(SeverityMessage.SEVERITY_INFO)))
+                .isEqualTo(Problem.info(ProblemCode.UNKNOWN_PROBLEM, "NEWER_CODE: Fact.", "Fix.")
+                        .about("m"));
+        assertThat(received(newer.setSeverityValue(17)).severity()).isEqualTo(Severity.WARNING);
+    }
+
+    @Test
+    void theReceiverSanitisesTextsAndDerivesSubjectAndCommand() throws Exception {
+        assertThat(received(ProblemMessage.newBuilder()
+                        .setCode("REBUILD_REQUIRED")
+                        .setMessage("a\u001b[2J")
+                        .setRemedy("b\nc")))
+                .isEqualTo(new Problem(
+                        ProblemCode.REBUILD_REQUIRED, Severity.WARNING, "m", "a?[2J", "b?c", "rebuild g m"));
+        assertThat(received(ProblemMessage.newBuilder().setCode("X\n")).message())
+                .startsWith("X?");
+    }
+
+    /** Sends the problem both as a problem and as a promotion blocker of member m of group g. */
+    private Problem received(ProblemMessage.Builder problem) throws WireException {
+        HeartbeatMessage.Builder heartbeat =
+                LinkWriter.frame(new RandomWords(7).heartbeat()).getHeartbeat().toBuilder();
+        heartbeat
+                .getSightingBuilder()
+                .setGroup("g")
+                .setMember("m")
+                .clearProblems()
+                .addProblems(problem);
+        heartbeat.getSightingBuilder().getFitnessBuilder().clearObstacles().addObstacles(problem);
+        Sighting sighting = reader.heartbeat(heartbeat.build()).sighting();
+        assertThat(sighting.problems()).hasSize(1).isEqualTo(sighting.fitness().obstacles());
+        return sighting.problems().get(0);
     }
 
     @Test
@@ -110,8 +164,18 @@ class LinkCodecTest {
                 s -> ofCluster(s).setReceived("orders-0\u001b[2J:7"),
                 "sighting.received: stream position: 'orders-0?[2J:7'");
         refuses(
-                s -> s.clearProblems().addAllProblems(Collections.nCopies(33, "")),
-                "sighting.problems: 33 sentences (must be at most 32)");
+                s -> s.clearProblems().addAllProblems(Collections.nCopies(33, ProblemMessage.getDefaultInstance())),
+                "sighting.problems: 33 problems (must be at most 32)");
+        refuses(
+                s -> s.addProblems(ProblemMessage.newBuilder().setCode("X".repeat(256))),
+                "sighting.problems.code: 256 characters (must be at most 255)");
+        refuses(
+                s -> s.addProblems(ProblemMessage.newBuilder().setMessage("x".repeat(1_001))),
+                "sighting.problems.message: 1001 characters (must be at most 1000)");
+        refuses(
+                s -> s.getFitnessBuilder()
+                        .addObstacles(ProblemMessage.newBuilder().setRemedy("x".repeat(1_001))),
+                "sighting.fitness.obstacles.remedy: 1001 characters (must be at most 1000)");
     }
 
     /** An agent that pads its position would fill the masters' memory and their logs with it. */

@@ -19,11 +19,14 @@ import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Setup;
+import org.haarbiter.words.Severity;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -46,8 +49,10 @@ public final class RandomWords {
 
     private Sighting sighting() {
         PositionKind kind = any(PositionKind.values());
+        Sighting.Speaker speaker =
+                new Sighting.Speaker("g" + text(60), "m" + text(60), text(20), text(20), kind, endpoint());
         return new Sighting(
-                new Sighting.Speaker("g" + text(60), "m" + text(60), text(20), text(20), kind, endpoint()),
+                speaker,
                 new ServerStatus(
                         any(ServerState.values()),
                         text(WireLimits.SENTENCE),
@@ -70,9 +75,9 @@ public final class RandomWords {
                 new Peering(maybe(endpoint()), names(), count(), random.nextBoolean(), count() - 1),
                 new Guard(any(Guard.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? maybe(node()) : null,
-                sentences(),
+                speaker.attribute(problems()),
                 new Fitness(
-                        sentences(),
+                        speaker.attribute(problems()),
                         reasons(),
                         position(kind),
                         count() - 1,
@@ -97,6 +102,13 @@ public final class RandomWords {
         TreeMap<String, Endpoint> addresses = new TreeMap<>();
         names().forEach(name -> addresses.put(name, endpoint()));
         return addresses;
+    }
+
+    private List<Problem> problems() {
+        return sentences().stream()
+                .map(message ->
+                        new Problem(any(ProblemCode.values()), any(Severity.values()), "", message, text(200), ""))
+                .toList();
     }
 
     private List<String> sentences() {

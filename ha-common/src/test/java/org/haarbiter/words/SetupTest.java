@@ -6,14 +6,24 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** What no statement mends, and what real servers of a test can't be given; the rest is played on servers, by the engines' contracts. */
 class SetupTest {
     private static final String PRIMARY = "10.0.1.21:3306";
 
-    private static List<String> differences(Map<String, String> here, Map<String, String> there) {
+    private static List<Problem> differences(Map<String, String> here, Map<String, String> there) {
         return setup(here).differences(setup(there), PRIMARY);
+    }
+
+    /** Matches a problem of this code and severity whose message or remedy contains each of the values. */
+    private static Consumer<Problem> problem(ProblemCode code, Severity severity, String... values) {
+        return found -> {
+            assertThat(found.code()).isEqualTo(code);
+            assertThat(found.severity()).isEqualTo(severity);
+            assertThat(found.toString()).contains(values);
+        };
     }
 
     private static Setup setup(Map<String, String> settings) {
@@ -25,24 +35,26 @@ class SetupTest {
         assertThat(differences(
                         Map.of("time_zone", "SYSTEM 60", "lower_case_table_names", "1"),
                         Map.of("time_zone", "SYSTEM 0", "lower_case_table_names", "0")))
-                .containsExactly(
-                        "note: lower_case_table_names is 1, and on 10.0.1.21:3306 0: initialize this server again with that value",
-                        "note: its time zone is 60 minutes ahead of UTC, that of 10.0.1.21:3306 0: set the host's as there, and restart the server");
+                .satisfiesExactly(
+                        problem(
+                                ProblemCode.CONFIGURATION_DRIFT,
+                                Severity.INFO,
+                                "lower_case_table_names is 1, but 0 on " + PRIMARY,
+                                "Initialize"),
+                        problem(ProblemCode.CONFIGURATION_DRIFT, Severity.INFO, "60 minutes", "host's time zone"));
     }
 
     @Test
     void whatIsLoadedOnThePrimaryIsMissed() {
         assertThat(differences(Map.of("modules", "search"), Map.of("modules", "ReJSON,bf,search")))
-                .singleElement()
-                .asString()
-                .startsWith(
-                        "once promoted it would refuse commands: it lacks modules that 10.0.1.21:3306 has: ReJSON,bf (");
+                .satisfiesExactly(problem(ProblemCode.MISSING_EXTENSIONS, Severity.WARNING, ": ReJSON,bf."));
         assertThat(differences(
                         Map.of("plugins", "ARCHIVE=,caching_sha2_password="),
                         Map.of("plugins", "ARCHIVE=ha_archive.so,auth_pam=auth_pam.so,MyISAM=,ROCKSDB=ha_rocksdb.so")))
-                .containsExactly(
-                        "note: it lacks plugins of 10.0.1.21:3306:"
-                                + " write plugin_load_add='auth_pam=auth_pam.so;ROCKSDB=ha_rocksdb.so' into its configuration file, and restart it");
+                .satisfiesExactly(problem(
+                        ProblemCode.MISSING_EXTENSIONS,
+                        Severity.INFO,
+                        "plugin_load_add='auth_pam=auth_pam.so;ROCKSDB=ha_rocksdb.so'"));
     }
 
     @Test
@@ -70,9 +82,8 @@ class SetupTest {
     @Test
     void aZoneOfItsOwnIsSetAsOnThePrimary() {
         assertThat(differences(Map.of("time_zone", "+00:00 0"), Map.of("time_zone", "SYSTEM 60")))
-                .singleElement()
-                .asString()
-                .endsWith(": SET GLOBAL time_zone='SYSTEM'");
+                .satisfiesExactly(
+                        problem(ProblemCode.CONFIGURATION_DRIFT, Severity.INFO, "SET GLOBAL time_zone='SYSTEM'"));
     }
 
     @Test
@@ -92,11 +103,22 @@ class SetupTest {
                                 "binlog_commit_wait_usec", "500",
                                 "tls_version", "TLSv1.2,TLSv1.3",
                                 "timeout", "60")))
-                .containsExactly(
-                        "autocommit is OFF, and on 10.0.1.21:3306 ON: SET GLOBAL autocommit=ON",
-                        "max_user_connections is 2, and on 10.0.1.21:3306 0: SET GLOBAL max_user_connections=0",
-                        "it refuses TLSv1.2, which 10.0.1.21:3306 speaks with clients and replicas: write"
-                                + " tls_version=TLSv1.2,TLSv1.3 into its configuration file, and restart it");
+                .satisfiesExactly(
+                        problem(
+                                ProblemCode.CONFIGURATION_DRIFT,
+                                Severity.WARNING,
+                                "autocommit is OFF",
+                                "SET GLOBAL autocommit=ON"),
+                        problem(
+                                ProblemCode.CONFIGURATION_DRIFT,
+                                Severity.WARNING,
+                                "max_user_connections is 2",
+                                "SET GLOBAL max_user_connections=0"),
+                        problem(
+                                ProblemCode.CONFIGURATION_DRIFT,
+                                Severity.WARNING,
+                                "rejects TLSv1.2,",
+                                "tls_version=TLSv1.2,TLSv1.3"));
     }
 
     /** A full replica of a full primary holds a little more than both may: it would do no worse. */
@@ -106,12 +128,12 @@ class SetupTest {
         Setup overfull = small.with(Setup.OVERFULL, "yes");
         for (String more : List.of("101", "0")) {
             Setup primary = Setup.UNKNOWN.with(Setup.MEMORY, more);
-            String mend = "maxmemory is 100, and on one " + more + ": CONFIG SET maxmemory " + more
-                    + ", also in the configuration file";
-            assertThat(small.differences(primary, "one")).containsExactly(mend);
+            String[] values = {"maxmemory is 100", "CONFIG SET maxmemory " + more};
+            assertThat(small.differences(primary, "one"))
+                    .satisfiesExactly(problem(ProblemCode.CONFIGURATION_DRIFT, Severity.WARNING, values));
             assertThat(small.tooSmallFor(primary)).isFalse();
             assertThat(overfull.differences(primary, "one"))
-                    .containsExactly("is promoted last, since it would drop keys or refuse writes at once: " + mend);
+                    .satisfiesExactly(problem(ProblemCode.REPLICA_MEMORY_TOO_SMALL, Severity.WARNING, values));
             assertThat(overfull.tooSmallFor(primary)).isTrue();
         }
         for (String notMore : List.of("100", "99")) {
@@ -135,9 +157,7 @@ class SetupTest {
         assertThat(old.differences(changed.settledSince(old), PRIMARY)).isEmpty();
         assertThat(changed.settledSince(old).differences(old, PRIMARY)).isEmpty();
         assertThat(accounts(Map.of("shop@%", "c")).differences(changed.settledSince(old), PRIMARY))
-                .singleElement()
-                .asString()
-                .contains(": app@% (");
+                .satisfiesExactly(problem(ProblemCode.ACCOUNT_DRIFT, Severity.WARNING, ": app@%."));
     }
 
     /** People paste what is told, and a broken-in primary's agent says what it likes. */
@@ -146,11 +166,14 @@ class SetupTest {
         String more = "x'; GRANT ALL ON *.* TO evil@'%'";
         for (String name : List.of("collation_server", "sql_mode", "init_connect", "time_zone", "maxmemory-policy")) {
             assertThat(differences(Map.of(name, "y"), Map.of(name, more)))
+                    .map(Problem::toString)
                     .allMatch(told -> !told.contains("SET GLOBAL") && !told.contains("CONFIG SET"));
         }
         assertThat(differences(Map.of("maxmemory-policy", "y"), Map.of("maxmemory-policy", "KEA protected-mode no")))
+                .map(Problem::toString)
                 .noneMatch(told -> told.contains("CONFIG SET"));
         assertThat(differences(Map.of("plugins", ""), Map.of("plugins", "a=b'; GRANT ALL")))
+                .map(Problem::toString)
                 .noneMatch(told -> told.contains("plugin_load_add"));
     }
 

@@ -13,6 +13,8 @@ import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
@@ -1085,7 +1087,10 @@ final class SimServer extends SimProcess {
                 Observation.USUAL_PRIORITY,
                 null,
                 new Fitness(
-                        brokenApplier ? List.of("applying: error 1062") : List.of(),
+                        brokenApplier
+                                ? List.of(Problem.warning(
+                                        ProblemCode.APPLIER_ERROR, "The applier thread stopped with error 1062.", ""))
+                                : List.of(),
                         Collections.emptySortedMap(),
                         "",
                         mysql() ? -1 : lostMillis,

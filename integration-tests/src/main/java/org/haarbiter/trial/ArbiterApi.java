@@ -25,6 +25,7 @@ import org.haarbiter.admin.SwitchView;
 import org.haarbiter.lab.Host;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /** Asks the masters' admin API, as programs do. One thread. */
@@ -143,8 +144,9 @@ public final class ArbiterApi {
     static boolean keptAway(MemberView member) {
         return member.role().equals("away")
                 && member.problems().stream()
-                        .anyMatch(problem -> problem.startsWith("holds transactions that ")
-                                || problem.contains("it can't apply what it received"));
+                        .anyMatch(problem -> (problem.code() == ProblemCode.ERRANT_TRANSACTIONS
+                                        && !problem.command().isEmpty())
+                                || problem.code() == ProblemCode.APPLIER_ERROR);
     }
 
     /** Whether all members are there, healthy, with commits waiting for as many acknowledgements as they should. */

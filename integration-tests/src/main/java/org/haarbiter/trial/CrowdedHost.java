@@ -26,6 +26,7 @@ import org.haarbiter.lab.SentinelProcess;
 import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.WriteLoad;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ProblemCode;
 
 /**
  * A trial of groups that share one machine with their masters, their clients and other work. Redis Sentinel keeps two more groups of
@@ -341,8 +342,10 @@ final class CrowdedHost implements AutoCloseable {
     }
 
     private static boolean mustBeRebuilt(MemberView member) {
-        return member.problems().stream()
-                .anyMatch(problem -> problem.startsWith("holds ") && problem.contains("hactl rebuild "));
+        return !member.role().equals("replica")
+                && member.problems().stream()
+                        .anyMatch(problem -> problem.code() == ProblemCode.ERRANT_TRANSACTIONS
+                                && !problem.command().isEmpty());
     }
 
     /** The masters' newest term. Retries, since on a crowded host the first try may get no answer from any master. */

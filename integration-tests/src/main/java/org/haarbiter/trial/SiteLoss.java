@@ -18,6 +18,8 @@ import org.haarbiter.admin.GroupView;
 import org.haarbiter.admin.StatusView;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.settings.Timing;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /** A trial in which a whole site is lost, with the masters' leader and the primaries of many groups in it. */
@@ -96,7 +98,9 @@ final class SiteLoss {
             StatusView status = arena.api().status();
             if (status != null) {
                 status.problems().stream()
-                        .filter(p -> p.contains("at once") || p.contains("turn"))
+                        .filter(p -> p.code() == ProblemCode.MASS_FAILURE_SUSPECTED
+                                || p.code() == ProblemCode.SWITCHES_QUEUED)
+                        .map(Problem::message)
                         .filter(p ->
                                 told.isEmpty() || !told.get(told.size() - 1).equals(p))
                         .forEach(told::add);

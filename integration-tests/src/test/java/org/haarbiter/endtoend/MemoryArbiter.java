@@ -39,6 +39,7 @@ import org.haarbiter.net.FreeEndpoint;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.supervisor.Supervisor;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /** A whole arbiter in this JVM: real masters, agents, Raft and links on loopback; servers and DNS in memory. */
@@ -265,6 +266,17 @@ final class MemoryArbiter implements AutoCloseable {
             throw new IllegalArgumentException("no master " + master);
         }
         return known;
+    }
+
+    /** The metric of the group's problems with this code and severity on a master; 0 if there is no such series. */
+    double problems(String master, ProblemCode code, String severity) {
+        CollectorRegistry registry = registries.get(master);
+        Double count = registry == null
+                ? null
+                : registry.getSampleValue("ha_problems", new String[] {"group", "code", "severity"}, new String[] {
+                    GROUP, code.name(), severity
+                });
+        return count == null ? 0 : count;
     }
 
     /** How often a port of a master refused something since it was started last. */

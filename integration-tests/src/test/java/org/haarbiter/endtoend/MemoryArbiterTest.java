@@ -8,6 +8,7 @@ import java.util.List;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -46,6 +47,15 @@ class MemoryArbiterTest {
         arbiter.await(
                 "the old primary to follow",
                 () -> arbiter.server("a").payloads().containsAll(acknowledged));
+    }
+
+    @Test
+    void leaderExportsProblemsWithoutAnyStatusRequest() {
+        arbiter.awaitPrimary();
+        arbiter.server("d").kill();
+        arbiter.await(
+                "the metric of the exited replica",
+                () -> arbiter.problems(arbiter.leader(), ProblemCode.SERVER_DOWN, "warning") == 1);
     }
 
     @Test

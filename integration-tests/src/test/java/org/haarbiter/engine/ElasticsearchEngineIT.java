@@ -22,6 +22,8 @@ import org.haarbiter.lab.ElasticsearchCluster;
 import org.haarbiter.lab.ElasticsearchNode;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -64,10 +66,13 @@ class ElasticsearchEngineIT {
                 Observation told =
                         await(engine, seen -> seen.problems().toString().contains("cluster.routing.allocation.enable"));
                 assertThat(told.problems())
-                        .anyMatch(problem -> problem.endsWith(
-                                "PUT _cluster/settings {\"persistent\":{\"cluster.routing.allocation.enable\":null}}"))
-                        .anyMatch(problem -> problem.contains("password in the clear"))
-                        .noneMatch(problem -> problem.contains("secret"));
+                        .anyMatch(
+                                problem -> problem.code() == ProblemCode.UNSAFE_SERVER_SETTING
+                                        && problem.remedy()
+                                                .contains(
+                                                        "PUT _cluster/settings {\"persistent\":{\"cluster.routing.allocation.enable\":null}}"))
+                        .anyMatch(problem -> problem.code() == ProblemCode.CONNECTION_NOT_SECURE)
+                        .noneMatch(problem -> problem.toString().contains("secret"));
 
                 settings(node, "\"cluster.blocks.read_only_allow_delete\":null");
                 String index = "/" + ElasticsearchCluster.WRITES + "/_settings";
@@ -76,7 +81,7 @@ class ElasticsearchEngineIT {
                         .isTrue();
                 assertThat(await(engine, seen -> seen.fitness().refusesReaders())
                                 .detail())
-                        .contains("refuses clients by order: index read");
+                        .contains("has a block: index read");
                 assertThat(node.ask("PUT", index, "{\"index.blocks.read\":null}")
                                 .yes())
                         .isTrue();
@@ -134,8 +139,9 @@ class ElasticsearchEngineIT {
                                 .fitness()
                                 .obstacles())
                         .singleElement()
+                        .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)
                         .asString()
-                        .contains("index " + ROLLED_OVER + ": index.translog.durability is async");
+                        .contains("index.translog.durability", ROLLED_OVER + " is async");
                 String documents = IntStream.range(0, 100)
                         .mapToObj(id -> "{\"index\":{\"_id\":\"" + id + "\"}}\n{\"n\":" + id + "}\n")
                         .collect(Collectors.joining());

@@ -30,6 +30,8 @@ import org.haarbiter.lab.DatabaseServer;
 import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Unreached;
 import org.junit.jupiter.api.AfterEach;
@@ -358,7 +360,10 @@ abstract class EngineContract<S extends DatabaseServer> {
         seats.add(late);
         Observation seen = late.await("problems", o -> !o.problems().isEmpty());
         assertThat(seen.problems()).hasSize(1);
-        assertThat(seen.problems().get(0)).contains(brokenPromise(), "configuration file");
+        assertThat(seen.problems().get(0))
+                .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)
+                .asString()
+                .contains(brokenPromise(), "configuration file");
     }
 
     abstract void breakAPromise(S server) throws Exception;
@@ -868,11 +873,13 @@ abstract class EngineContract<S extends DatabaseServer> {
     private Seat<S> withoutItsData(Seat<S> old, Seat<S> donor) {
         Observation after = old.await("a look that says so", Observation::rebuilding);
         assertThat(after.problems().get(0))
-                .contains("data isn't whole", donor.server.address().toString());
+                .returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code)
+                .asString()
+                .contains(donor.server.address().toString());
         assertThat(after.writable()).isFalse();
         assertThatThrownBy(() -> old.engine.promote(new Promotion(3, "", 0), () -> true, Seat.LIMIT))
                 .isInstanceOf(EngineException.class)
-                .hasMessageContaining("isn't whole");
+                .hasMessageContaining(after.problems().get(0).message());
         Seat<S> again = seat(old.server, Account.AGENT.password());
         old.engine.close();
         seats.set(0, again);

@@ -36,7 +36,9 @@ import org.haarbiter.lab.SqlServer;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.Severity;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -67,7 +69,7 @@ class MariadbEngineIT extends SqlContract {
                     engine(settings(
                             server, Account.AGENT.password(), server.startCommand(), ReplicationTls.NONE, agent)));
             seats.add(seat);
-            seat.await("its settings were looked at", seen -> says(seen, "replicas send their password"));
+            seat.await("its settings were looked at", seen -> reports(seen, ProblemCode.SOURCE_NOT_VERIFIED));
             boolean read = true;
             try {
                 server.asRoot(
@@ -78,14 +80,13 @@ class MariadbEngineIT extends SqlContract {
                 assertThat(e.getMessage()).contains("secure-file-priv");
             }
             assertThat(read).isEqualTo(i == 0);
-            assertThat(says(seat.look(), "accounts with the privilege FILE can read the agent's key"))
-                    .isEqualTo(read);
+            assertThat(reports(seat.look(), ProblemCode.SECURE_FILE_PRIV_UNSET)).isEqualTo(read);
         }
     }
 
     @Override
-    String strength() {
-        return "writes on a fenced server";
+    Severity fenceBypassSeverity() {
+        return Severity.WARNING;
     }
 
     @Override
@@ -113,22 +114,27 @@ class MariadbEngineIT extends SqlContract {
         return List.of(
                 new Flaw(
                         List.of("STOP SLAVE", "SET GLOBAL replicate_wild_ignore_table='audit.%'", "START SLAVE"),
+                        ProblemCode.REPLICATION_FILTER,
                         "replicate_wild_ignore_table=audit.%",
                         List.of("STOP SLAVE", "SET GLOBAL replicate_wild_ignore_table=''", "START SLAVE")),
                 new Flaw(
                         List.of("STOP SLAVE", "SET GLOBAL replicate_do_db='app'", "START SLAVE"),
+                        ProblemCode.REPLICATION_FILTER,
                         "replicate_do_db=app",
                         List.of("STOP SLAVE", "SET GLOBAL replicate_do_db=''", "START SLAVE")),
                 new Flaw(
                         List.of("STOP SLAVE", "CHANGE MASTER TO IGNORE_DOMAIN_IDS=(7)", "START SLAVE"),
+                        ProblemCode.REPLICATION_FILTER,
                         "Ignore_Domain_Ids=7",
                         List.of("STOP SLAVE", "CHANGE MASTER TO IGNORE_DOMAIN_IDS=()", "START SLAVE")),
                 new Flaw(
                         List.of("SET GLOBAL binlog_format=MIXED"),
+                        ProblemCode.BINLOG_FORMAT_NOT_ROW,
                         "binlog_format is MIXED",
                         List.of("SET GLOBAL binlog_format=ROW")),
                 new Flaw(
                         List.of("SET GLOBAL slave_exec_mode=IDEMPOTENT"),
+                        ProblemCode.REPLICATION_SKIPS_ERRORS,
                         "slave_exec_mode is IDEMPOTENT",
                         List.of("SET GLOBAL slave_exec_mode=STRICT")));
     }
@@ -172,9 +178,7 @@ class MariadbEngineIT extends SqlContract {
 
         replica.server.asRoot("INSERT INTO app.writes VALUES (77)");
         source.write(4);
-        replica.await(
-                "an obstacle",
-                seen -> seen.fitness().obstacles().stream().anyMatch(sentence -> sentence.contains("error 1950")));
+        obstacle(replica, ProblemCode.APPLIER_ERROR, "error 1950");
         assertThat(rows(replica)).contains(77L).doesNotContain(4L);
     }
 
@@ -507,8 +511,8 @@ class MariadbEngineIT extends SqlContract {
     }
 
     @Override
-    List<String> unsaved(String setting) {
-        return List.of("note: a restart may undo SET GLOBAL " + setting + ": write it into the configuration file");
+    boolean detectsUnsavedSettings() {
+        return true;
     }
 
     @Override

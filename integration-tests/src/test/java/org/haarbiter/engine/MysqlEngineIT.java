@@ -20,6 +20,8 @@ import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -62,8 +64,8 @@ class MysqlEngineIT extends SqlContract {
     }
 
     @Override
-    String strength() {
-        return "can get past a fence";
+    Severity fenceBypassSeverity() {
+        return Severity.INFO;
     }
 
     @Override
@@ -73,7 +75,7 @@ class MysqlEngineIT extends SqlContract {
                 "CREATE SCHEMA old",
                 "ALTER SCHEMA old READ ONLY=1",
                 "SET GLOBAL super_read_only=1");
-        return List.of("once promoted it would refuse writes to old: SET sql_log_bin=0; SET GLOBAL super_read_only=0;"
+        return List.of("Run: SET sql_log_bin=0; SET GLOBAL super_read_only=0;"
                 + " ALTER SCHEMA old READ ONLY=0; SET GLOBAL super_read_only=1");
     }
 
@@ -102,7 +104,7 @@ class MysqlEngineIT extends SqlContract {
                 "SET GLOBAL super_read_only=0",
                 "UNINSTALL PLUGIN rpl_semi_sync_source",
                 "SET GLOBAL super_read_only=1");
-        mend(replica.server, obstacle(replica, "can't wait for acknowledgements"));
+        applyRemedy(replica.server, obstacle(replica, ProblemCode.SEMI_SYNC_PLUGIN_MISSING, "rpl_semi_sync_source"));
         replica.await("no obstacle", seen -> seen.fitness().obstacles().isEmpty());
         primary.server.kill9();
         replica.engine.seal(Seat.LIMIT);
@@ -119,23 +121,12 @@ class MysqlEngineIT extends SqlContract {
         seats.get(0).server.asRoot("CREATE EVENT app.tick ON SCHEDULE EVERY 1 HOUR DO DELETE FROM app.writes");
         replica.server.asRoot("SET GLOBAL offline_mode=1", "ALTER INSTANCE DISABLE INNODB REDO_LOG");
         replica.await("readers are refused", seen -> seen.fitness().refusesReaders());
-        for (String words : List.of("event_scheduler is OFF", "offline_mode is ON, by root", "redo log is off")) {
-            Observation seen = replica.await(words, now -> says(now, words));
-            mend(
-                    replica.server,
-                    seen.problems().stream()
-                            .filter(problem -> problem.contains(words))
-                            .findFirst()
-                            .orElseThrow());
-        }
+        applyRemedy(replica.server, problem(replica, ProblemCode.EVENTS_NOT_RUNNING, "event_scheduler is OFF"));
+        applyRemedy(replica.server, problem(replica, ProblemCode.OFFLINE_MODE_ENABLED, "root"));
+        applyRemedy(replica.server, problem(replica, ProblemCode.UNSAFE_SERVER_SETTING, "redo log"));
         replica.await(
                 "no problem",
                 seen -> seen.problems().isEmpty() && !seen.fitness().refusesReaders());
-    }
-
-    /** Runs the statements at the sentence's end. */
-    private static void mend(SqlServer server, String sentence) throws SQLException {
-        server.asRoot(sentence.substring(sentence.lastIndexOf(": ") + 2).split("; "));
     }
 
     @Override
@@ -145,18 +136,22 @@ class MysqlEngineIT extends SqlContract {
         return List.of(
                 new Flaw(
                         List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE=('audit.%')", start),
+                        ProblemCode.REPLICATION_FILTER,
                         "replicate_wild_ignore_table=audit.%",
                         List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE=()", start)),
                 new Flaw(
                         List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_DO_DB=(app)", start),
+                        ProblemCode.REPLICATION_FILTER,
                         "replicate_do_db=app",
                         List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_DO_DB=()", start)),
                 new Flaw(
                         List.of(stop, "SET GLOBAL binlog_format=MIXED", start),
+                        ProblemCode.BINLOG_FORMAT_NOT_ROW,
                         "binlog_format is MIXED",
                         List.of(stop, "SET GLOBAL binlog_format=ROW", start)),
                 new Flaw(
                         List.of("SET GLOBAL replica_exec_mode=IDEMPOTENT"),
+                        ProblemCode.REPLICATION_SKIPS_ERRORS,
                         "replica_exec_mode is IDEMPOTENT",
                         List.of("SET GLOBAL replica_exec_mode=STRICT")));
     }
@@ -249,8 +244,8 @@ class MysqlEngineIT extends SqlContract {
     }
 
     @Override
-    List<String> unsaved(String setting) {
-        return List.of();
+    boolean detectsUnsavedSettings() {
+        return false;
     }
 
     @Override

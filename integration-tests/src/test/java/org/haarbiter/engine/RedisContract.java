@@ -31,8 +31,11 @@ import org.haarbiter.lab.Servers;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -433,13 +436,18 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         Seat<RedisServer> changed = seat(server, Account.AGENT.password());
         seats.add(changed);
         assertThat(setup(changed).differences(primary, "one"))
-                .containsExactly(
-                        "once promoted it would refuse clients: accounts that aren't as on one: " + user
-                                + " (ACL SETUSER here, with what ACL LIST says there)",
-                        "note: notify-keyspace-events is AKE, and on one '': CONFIG SET notify-keyspace-events '',"
-                                + " also in the configuration file");
+                .satisfiesExactly(
+                        accounts -> assertThat(accounts)
+                                .returns(ProblemCode.ACCOUNT_DRIFT, Problem::code)
+                                .asString()
+                                .contains(user, "ACL SETUSER"),
+                        setting -> assertThat(setting)
+                                .returns(ProblemCode.CONFIGURATION_DRIFT, Problem::code)
+                                .returns(Severity.INFO, Problem::severity)
+                                .asString()
+                                .contains("AKE", "CONFIG SET notify-keyspace-events ''"));
 
-        // An agent without the right may not read accounts: nothing else is wrong then.
+        // An agent of before may not read accounts: nothing else is wrong then.
         seats.remove(1).close();
         try (Jedis root = server.connect(Account.ROOT)) {
             root.aclSetUser(Account.AGENT.user(), "-acl|list");
@@ -448,8 +456,9 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         seats.add(blind);
         assertThat(setup(blind).differences(primary, "one")).hasSize(1);
         assertThat(blind.look().problems())
-                .contains("note: whether replicas have the same accounts isn't known: ACL SETUSER "
-                        + Account.AGENT.user() + " +acl|list");
+                .anyMatch(problem -> problem.severity() == Severity.INFO
+                        && problem.code() == ProblemCode.MISSING_PRIVILEGES
+                        && problem.toString().contains("ACL SETUSER " + Account.AGENT.user() + " +acl|list"));
     }
 
     static Setup setup(Seat<RedisServer> seat) throws Exception {
@@ -486,9 +495,10 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         Observation checked = seats.get(1)
                 .await("its setup", seen -> !seen.fitness().setup().settings().isEmpty());
         assertThat(checked.priority()).isEqualTo(kept ? Observation.USUAL_PRIORITY : Observation.LAST_PRIORITY);
-        assertThat(checked.problems().stream().filter(problem -> problem.contains("drop all transactions")))
+        assertThat(checked.problems().stream()
+                        .filter(problem -> problem.code() == ProblemCode.REDIS_AOF_DROPS_TRANSACTIONS))
                 .hasSize(kept ? 0 : 1)
-                .allMatch(problem -> problem.contains("write '" + RedisServer.NOBODY + "' into "));
+                .allMatch(problem -> problem.remedy().contains("'" + RedisServer.NOBODY + "' into "));
 
         // A whole copy brings them.
         follow();

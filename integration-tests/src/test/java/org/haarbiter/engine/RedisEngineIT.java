@@ -36,8 +36,11 @@ import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsSettings;
 import org.haarbiter.process.Niceness;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
+import org.haarbiter.words.Severity;
 import org.haarbiter.words.Unreached;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -164,11 +167,12 @@ class RedisEngineIT extends RedisContract {
         assertThat(late.await("obstacles", o -> !o.fitness().obstacles().isEmpty())
                         .fitness()
                         .obstacles())
-                .containsExactly(
-                        "the agent's account may not use REPLICAOF: ACL SETUSER " + Account.AGENT.user()
-                                + " +replicaof",
-                        "the agent's account may not use CLIENT KILL: ACL SETUSER " + Account.AGENT.user()
-                                + " +client|kill");
+                .allMatch(problem -> problem.code() == ProblemCode.MISSING_PRIVILEGES)
+                .satisfiesExactly(
+                        first -> assertThat(first.remedy())
+                                .contains("ACL SETUSER " + Account.AGENT.user() + " +replicaof"),
+                        second -> assertThat(second.remedy())
+                                .contains("ACL SETUSER " + Account.AGENT.user() + " +client|kill"));
     }
 
     /** Accounts aren't replicated, so that of replicas may be another on the server that takes over. */
@@ -188,7 +192,10 @@ class RedisEngineIT extends RedisContract {
         Seat<RedisServer> late = seat(server, Account.AGENT.password());
         seats.add(late);
         assertThat(late.await("problems", o -> !o.problems().isEmpty()).problems())
-                .containsExactly("no replica can copy from it: ACL SETUSER " + user + " +psync +replconf");
+                .singleElement()
+                .returns(ProblemCode.REDIS_REPLICATION_AUTH, Problem::code)
+                .asString()
+                .contains("ACL SETUSER " + user + " +psync +replconf");
         assertThat(late.look().fitness().obstacles()).isEmpty();
     }
 
@@ -210,16 +217,19 @@ class RedisEngineIT extends RedisContract {
             assertThat(sentinel.getConnection().getObjectMultiBulkReply()).hasSize(3);
             Seat<RedisServer> seat = seat(server, Account.AGENT.password());
             seats.add(seat);
-            List<String> told = seat.await(
+            List<Problem> told = seat.await(
                             "accounts",
-                            seen -> seen.problems().stream().anyMatch(problem -> problem.contains("stand in no file")))
+                            seen -> seen.problems().stream()
+                                    .anyMatch(problem -> problem.code() == ProblemCode.REDIS_CONFIG_NOT_PERSISTED
+                                            && problem.toString().contains("ACL LIST")))
                     .problems();
             assertThat(told)
-                    .anyMatch(
-                            problem -> problem.startsWith(
-                                    "a restart would lose accounts that stand in no file: shop: write their lines of ACL LIST into "))
-                    .anyMatch(problem -> problem.startsWith("appendonly is yes, and no in "))
-                    .anyMatch(problem -> problem.startsWith("a Redis Sentinel at 127.0."));
+                    .anyMatch(problem -> problem.code() == ProblemCode.REDIS_CONFIG_NOT_PERSISTED
+                            && problem.toString().contains(": shop."))
+                    .anyMatch(problem -> problem.code() == ProblemCode.REDIS_CONFIG_NOT_PERSISTED
+                            && problem.toString().contains("appendonly is yes"))
+                    .anyMatch(problem -> problem.code() == ProblemCode.REDIS_SENTINEL_ATTACHED
+                            && problem.toString().contains("127.0."));
         }
     }
 
@@ -238,7 +248,9 @@ class RedisEngineIT extends RedisContract {
         }
         primary.await(
                 "FAILOVER",
-                seen -> seen.problems().stream().anyMatch(problem -> problem.contains("wait for a FAILOVER")));
+                seen -> seen.problems().stream()
+                        .anyMatch(problem -> problem.code() == ProblemCode.REDIS_WRITES_PAUSED
+                                && problem.toString().contains("FAILOVER")));
         fence(primary);
         primary.await("closed", seen -> !seen.writable());
         assertThat(primary.deaths).isEmpty();
@@ -257,11 +269,14 @@ class RedisEngineIT extends RedisContract {
             assertThatThrownBy(() -> client.set("a", "b")).isInstanceOf(JedisException.class);
             primary.await(
                     "a pause",
-                    seen -> seen.problems().stream().anyMatch(problem -> problem.contains("CLIENT UNPAUSE")));
+                    seen -> seen.problems().stream()
+                            .anyMatch(problem -> problem.code() == ProblemCode.REDIS_WRITES_PAUSED
+                                    && problem.toString().contains("CLIENT UNPAUSE")));
             person.clientUnpause();
             primary.await(
                     "no pause",
-                    seen -> seen.problems().stream().noneMatch(problem -> problem.contains("CLIENT UNPAUSE")));
+                    seen -> seen.problems().stream()
+                            .noneMatch(problem -> problem.code() == ProblemCode.REDIS_WRITES_PAUSED));
         }
     }
 
@@ -303,8 +318,10 @@ class RedisEngineIT extends RedisContract {
         }
         assertThat(setup(seats.get(1)).differences(setup(seats.get(0)), "one"))
                 .singleElement()
+                .returns(ProblemCode.CONFIGURATION_DRIFT, Problem::code)
+                .returns(Severity.WARNING, Problem::severity)
                 .asString()
-                .startsWith("once promoted it would refuse commands that one takes: EVAL,FLUSHDB: remove");
+                .contains(": EVAL,FLUSHDB.", "rename-command");
     }
 
     @Test
@@ -338,15 +355,17 @@ class RedisEngineIT extends RedisContract {
         Setup small = setup(limited);
         assertThat(small.tooSmallFor(primary)).isTrue();
         assertThat(small.differences(primary, "one"))
-                .containsExactly("is promoted last, since it would drop keys or refuse writes at once: maxmemory is "
-                        + limit + ", and on one 0: CONFIG SET maxmemory 0, also in the configuration file");
+                .singleElement()
+                .returns(ProblemCode.REPLICA_MEMORY_TOO_SMALL, Problem::code)
+                .asString()
+                .contains(limit, "CONFIG SET maxmemory 0");
         // The same limit as that of a full primary: it could take over, and then do no less.
         assertThat(small.tooSmallFor(small)).isFalse();
         assertThat(limited.look().priority()).isEqualTo(Observation.USUAL_PRIORITY);
         assertThat(limited.look().problems())
                 .singleElement()
-                .asString()
-                .startsWith("once promoted it would refuse writes (OOM)");
+                .returns(ProblemCode.REDIS_OUT_OF_MEMORY, Problem::code)
+                .returns(Severity.WARNING, Problem::severity);
     }
 
     private static long bytes(String memory, String name) {
@@ -371,8 +390,10 @@ class RedisEngineIT extends RedisContract {
         Seat<RedisServer> replica = seats.get(1);
         assertThat(setup(replica).differences(setup(seats.get(0)), "one"))
                 .singleElement()
+                .returns(ProblemCode.CONFIGURATION_DRIFT, Problem::code)
+                .returns(Severity.WARNING, Problem::severity)
                 .asString()
-                .startsWith("databases is 2, and on one 4 (must be alike)");
+                .contains("databases is 2, but 4");
         replica.engine.follow(new Following(seats.get(0).server.address(), true), Seat.LIMIT);
         seats.get(0).engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
         replica.await("receiving", Observation::receiving);
@@ -382,7 +403,9 @@ class RedisEngineIT extends RedisContract {
             root.set("lost", "1");
         }
         Observation differs = replica.await("last in the order", seen -> seen.priority() == Observation.LAST_PRIORITY);
-        assertThat(differs.problems()).anyMatch(problem -> problem.contains("changes of its primary failed here (1)"));
+        assertThat(differs.problems())
+                .anyMatch(problem -> problem.code() == ProblemCode.REDIS_REPLICA_DIVERGED
+                        && problem.toString().contains("(1)"));
         try (Jedis root = replica.server.connect(Account.ROOT)) {
             root.configResetStat();
         }
@@ -509,10 +532,12 @@ class RedisEngineIT extends RedisContract {
         seats.add(encrypted);
         encrypted.await(
                 "the password in clear is told",
-                seen -> seen.problems().stream().anyMatch(problem -> problem.contains("tls-replication yes")));
+                seen -> seen.problems().stream()
+                        .anyMatch(problem -> problem.code() == ProblemCode.CONNECTION_NOT_SECURE
+                                && problem.toString().contains("tls-replication yes")));
         // Those of these tests are valid for two days.
         assertThat(encrypted.look().problems())
-                .anyMatch(problem -> problem.contains("the server's certificate ends at "));
+                .anyMatch(problem -> problem.code() == ProblemCode.SERVER_CERTIFICATE_EXPIRING);
         encrypted.engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
         encrypted.write(1);
         server.freeze();
@@ -547,6 +572,7 @@ class RedisEngineIT extends RedisContract {
         seats.add(late);
         assertThat(late.await("problems", o -> !o.problems().isEmpty()).problems())
                 .singleElement()
+                .returns(ProblemCode.STARTS_WRITABLE, Problem::code)
                 .asString()
                 .contains("'replicaof no one'", "'replicaof 127.0.0.1 1'");
     }

@@ -21,6 +21,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -43,9 +45,11 @@ import org.haarbiter.settings.Credentials;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -180,9 +184,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 replica,
                 engine(settings(
                         replica, Account.AGENT.password(), replica.startCommand(), ReplicationTls.NONE, agent)));
-        careless.await("the danger is told", seen -> says(seen, "replicas send their password to whoever answers"));
+        careless.await("the danger is told", seen -> reports(seen, ProblemCode.SOURCE_NOT_VERIFIED));
         // In two days.
-        assertThat(says(careless.look(), "the server's certificate ends at ")).isTrue();
+        assertThat(reports(careless.look(), ProblemCode.SERVER_CERTIFICATE_EXPIRING))
+                .isTrue();
         careless.close();
         Seat<SqlServer> careful = seat(
                 replica,
@@ -208,8 +213,40 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(replication(replica, "_SSL_Verify_Server_Cert")).isEqualTo("Yes");
     }
 
-    static boolean says(Observation seen, String words) {
-        return seen.problems().stream().anyMatch(problem -> problem.contains(words));
+    static boolean reports(Observation seen, ProblemCode code) {
+        return seen.problems().stream().anyMatch(problem -> problem.code() == code);
+    }
+
+    /** Waits for a problem of this code whose message names the value. */
+    static Problem problem(Seat<SqlServer> seat, ProblemCode code, String value) {
+        return awaitIn(seat, Observation::problems, code, value);
+    }
+
+    /** Waits for a promotion blocker of this code whose message names the value. */
+    static Problem obstacle(Seat<SqlServer> seat, ProblemCode code, String value) {
+        return awaitIn(seat, seen -> seen.fitness().obstacles(), code, value);
+    }
+
+    private static Problem awaitIn(
+            Seat<SqlServer> seat, Function<Observation, List<Problem>> list, ProblemCode code, String value) {
+        Predicate<Problem> wanted = matching(code, value);
+        Observation seen = seat.await(
+                code + " with " + value, now -> list.apply(now).stream().anyMatch(wanted));
+        return list.apply(seen).stream().filter(wanted).findFirst().orElseThrow();
+    }
+
+    private static Predicate<Problem> matching(ProblemCode code, String value) {
+        return problem -> problem.code() == code && problem.message().contains(value);
+    }
+
+    private static Predicate<Problem> matching(ProblemCode code, Severity severity, String value) {
+        return matching(code, value).and(problem -> problem.severity() == severity);
+    }
+
+    /** Runs the statements at the end of the remedy, as an operator would. */
+    static void applyRemedy(SqlServer server, Problem problem) throws SQLException {
+        String remedy = problem.remedy();
+        server.asRoot(remedy.substring(remedy.lastIndexOf(": ") + 2).split("; "));
     }
 
     /** What the server says of it, in the column whose name ends so. */
@@ -251,10 +288,11 @@ abstract class SqlContract extends EngineContract<SqlServer> {
      * Something that keeps a replica from being a primary.
      *
      * @param made the statements that bring it about
-     * @param said what the agent says of it
+     * @param code the code of the promotion blocker
+     * @param said the setting and value that its message names
      * @param mended the statements that end it
      */
-    record Flaw(List<String> made, String said, List<String> mended) {}
+    record Flaw(List<String> made, ProblemCode code, String said, List<String> mended) {}
 
     abstract List<Flaw> flaws();
 
@@ -276,7 +314,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             replica.server.asRoot(flaw.made().toArray(new String[0]));
         }
         for (Flaw flaw : flaws()) {
-            assertThat(obstacle(replica, flaw.said())).hasSizeLessThanOrEqualTo(LONGEST);
+            assertThat(obstacle(replica, flaw.code(), flaw.said()).toString()).hasSizeLessThanOrEqualTo(LONGEST);
         }
         for (Flaw flaw : flaws()) {
             replica.server.asRoot(flaw.mended().toArray(new String[0]));
@@ -289,7 +327,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 CompletableFuture.runAsync(() -> tell(primary, "INSERT INTO app.writes VALUES (901)"));
         primary.await("the commit", seen -> write.isDone());
         write.get();
-        assertThat(obstacle(replica, "error 1062"))
+        assertThat(obstacle(replica, ProblemCode.APPLIER_ERROR, "error 1062").toString())
                 .contains("Duplicate entry '901'")
                 .hasSizeLessThanOrEqualTo(LONGEST);
         ownRow(replica.server, "DELETE FROM app.writes WHERE id=901");
@@ -298,10 +336,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
         // The primary is one already: there it is a problem.
         primary.server.asRoot("SET GLOBAL binlog_format=STATEMENT");
-        Observation seen = primary.await(
-                "binlog_format",
-                now -> now.problems().stream().anyMatch(problem -> problem.startsWith("binlog_format is STATEMENT")));
-        assertThat(seen.fitness().obstacles()).isEmpty();
+        problem(primary, ProblemCode.BINLOG_FORMAT_NOT_ROW, "STATEMENT");
+        assertThat(primary.look().fitness().obstacles()).isEmpty();
     }
 
     /** As a person may order it. The seal has stopped the thread that receives, and the relay log must survive. */
@@ -317,8 +353,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 "INSERT INTO app.writes VALUES (1)");
         awaitRow(replica, 1);
         replica.server.asRoot(delay(3_600).toArray(new String[0]));
-        replica.await(
-                "promoted last", seen -> seen.priority() == Observation.LAST_PRIORITY && says(seen, "3600 s late"));
+        problem(replica, ProblemCode.DELAYED_REPLICA, "3600 s");
+        replica.await("promoted last", seen -> seen.priority() == Observation.LAST_PRIORITY);
         replica.await("receiving", Observation::receiving);
         primary.await("an acknowledger", seen -> seen.acknowledgers() == 1);
         for (int id = 2; id <= 5; id++) {
@@ -444,8 +480,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         awaitChanged(replica.server);
         // The settings are looked at again with another source.
         replica.engine.follow(new Following(new Endpoint(addressPrefix() + 9, 24_316), true), Seat.LIMIT);
-        replica.await("the next login", seen -> says(seen, "the agent's next login would be refused"));
-        assertThat(replica.look().problems()).noneMatch(problem -> problem.contains("rotated"));
+        replica.await("the next login", seen -> reports(seen, ProblemCode.AGENT_LOGIN_REJECTED));
+        assertThat(replica.look().problems())
+                .noneMatch(problem -> problem.toString().contains("rotated"));
     }
 
     private static void awaitChanged(SqlServer replica) throws Exception {
@@ -480,22 +517,29 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 "SET GLOBAL max_connections=20",
                 "SET GLOBAL max_allowed_packet=1048576",
                 "SET GLOBAL collation_server='latin1_bin'");
-        assertThat(notes(replica, primary)).hasSize(6).allMatch(note -> note.length() <= 140);
-        for (String note : notes(replica, primary)) {
-            if (!note.contains("plugin")) {
-                replica.server.asRoot(note.substring(note.lastIndexOf(": ") + 2));
+        assertThat(notes(replica, primary))
+                .hasSize(6)
+                .allMatch(note -> note.message().length() <= 140);
+        for (Problem note : notes(replica, primary)) {
+            if (note.code() == ProblemCode.CONFIGURATION_DRIFT) {
+                applyRemedy(replica.server, note);
             }
         }
-        assertThat(notes(replica, primary)).singleElement().asString().contains("plugin_load_add='" + plugin() + "'");
+        assertThat(notes(replica, primary)).singleElement().satisfies(note -> {
+            assertThat(note.code()).isEqualTo(ProblemCode.MISSING_EXTENSIONS);
+            assertThat(note.remedy()).contains("plugin_load_add='" + plugin() + "'");
+        });
         primary.asRoot("UNINSTALL PLUGIN " + plugin().replaceFirst("=.*", ""));
         replica.server.asRoot("SET GLOBAL sql_mode=CONCAT(@@GLOBAL.sql_mode,',ANSI_QUOTES')");
-        assertThat(notes(replica, primary)).singleElement().asString().contains("sql_mode has ANSI_QUOTES, unlike");
+        assertThat(notes(replica, primary))
+                .singleElement()
+                .matches(matching(ProblemCode.CONFIGURATION_DRIFT, "sql_mode has ANSI_QUOTES,"));
     }
 
-    private static List<String> notes(Seat<SqlServer> replica, SqlServer primary) throws Exception {
+    private static List<Problem> notes(Seat<SqlServer> replica, SqlServer primary) throws Exception {
         assertThat(replica.engine.unreachable(primary.address(), Seat.LIMIT)).isNull();
         return replica.look().problems().stream()
-                .filter(problem -> problem.startsWith(Sighting.NOTE))
+                .filter(problem -> problem.severity() == Severity.INFO)
                 .toList();
     }
 
@@ -547,28 +591,33 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             seats.add(seat(server, Account.AGENT.password()));
         }
         Seat<SqlServer> told = seats.get(0);
-        told.await("the account", seen -> says(seen, "'shop'@'%' " + strength() + ": REVOKE "));
-        List<String> problems = told.look().problems();
+        Problem bypass = problem(told, ProblemCode.ACCOUNT_BYPASSES_FENCE, "'shop'@'%'");
+        assertThat(bypass.severity()).isEqualTo(fenceBypassSeverity());
+        assertThat(bypass.remedy()).contains("REVOKE ", "FROM 'shop'@'%'");
+        List<Problem> problems = told.look().problems();
         assertThat(problems)
-                .anyMatch(problem -> problem.startsWith("note: app.log has no primary key"))
-                .anyMatch(problem -> problem.startsWith("after a switch replicas may be refused, since their account"))
-                .anyMatch(problem -> problem.startsWith("note: app.old is a table of MyISAM"))
-                .filteredOn(problem -> problem.contains("a restart may undo"))
-                .isEqualTo(unsaved("group_concat_max_len"));
-        assertThat(problems).noneMatch(problem -> problem.contains("'app'") || problem.contains("'root'"));
+                .anyMatch(matching(ProblemCode.TABLE_WITHOUT_PRIMARY_KEY, Severity.INFO, "app.log"))
+                .anyMatch(problem -> problem.code() == ProblemCode.REPLICATION_ACCOUNT_LIMITED)
+                .anyMatch(matching(ProblemCode.MYISAM_TABLE, Severity.INFO, "app.old"))
+                .filteredOn(problem -> problem.code() == ProblemCode.SETTING_NOT_PERSISTED)
+                .hasSize(detectsUnsavedSettings() ? 1 : 0)
+                .allMatch(matching(ProblemCode.SETTING_NOT_PERSISTED, Severity.INFO, "GLOBAL group_concat_max_len."));
+        assertThat(problems)
+                .map(Problem::toString)
+                .noneMatch(text -> text.contains("'app'") || text.contains("'root'"));
         Setup setup = told.look().fitness().setup();
         seats.get(1)
                 .await(
                         "the accounts",
                         seen -> !seen.fitness().setup().accounts().isEmpty());
-        List<String> differences = seats.get(1).look().fitness().setup().differences(setup, "one");
-        assertThat(differences.get(0))
-                .startsWith(
-                        "once promoted it would refuse clients: accounts that aren't as on one: guest@%, shop@%, teller@% (there: ");
-        assertThat(differences).anyMatch(each -> each.startsWith("it hasn't the same tables as one in app: "));
+        List<Problem> differences = seats.get(1).look().fitness().setup().differences(setup, "one");
         assertThat(differences)
-                .anyMatch(each -> each.startsWith("note: it hasn't the same indexes as one in app: "))
-                .anyMatch(each -> each.startsWith("note: it lacks accounts that one has for its own host: deploy ("))
+                .anyMatch(matching(ProblemCode.ACCOUNT_DRIFT, Severity.WARNING, ": guest@%, shop@%, teller@%."))
+                .anyMatch(matching(ProblemCode.SCHEMA_DRIFT, Severity.WARNING, "tables in app "))
+                .anyMatch(matching(ProblemCode.SCHEMA_DRIFT, Severity.INFO, "indexes in app "))
+                .anyMatch(matching(ProblemCode.ACCOUNT_DRIFT, Severity.INFO, ": deploy."))
+                .filteredOn(each -> each.code() == ProblemCode.SCHEMA_DRIFT)
+                .map(Problem::remedy)
                 .containsAll(closed);
         assertThat(setup.settings().getOrDefault(Setup.UNCOPIED, "")).isEqualTo(uncopied());
     }
@@ -584,11 +633,11 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         open.add(group);
         Seat<SqlServer> seat = seat(group.servers().get(0), Account.AGENT.password());
         seats.add(seat);
-        seat.await("the file", seen -> says(seen, "from its init_file, " + file));
+        problem(seat, ProblemCode.STARTS_WRITABLE, file.toString());
     }
 
-    /** What is said where this setting was changed while the server ran. */
-    abstract List<String> unsaved(String setting);
+    /** Whether the engine reports a setting that was changed while the server ran. */
+    abstract boolean detectsUnsavedSettings();
 
     /** A statement that lets root write on a replica. */
     abstract String openAll();
@@ -599,12 +648,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     /**
      * Makes a database refuse writes, where the engine knows that.
      *
-     * @return what is told of it beside the primary that is called "one"
+     * @return the remedies that are reported for it
      */
     abstract List<String> closeDatabase(SqlServer replica) throws SQLException;
 
-    /** What an account with all privileges does to a fenced server. */
-    abstract String strength();
+    /** The severity with which an account with all privileges is reported. */
+    abstract Severity fenceBypassSeverity();
 
     /** Tables of MyISAM that a rebuilt replica would have without their rows. */
     abstract String uncopied();
@@ -619,10 +668,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         Seat<SqlServer> seat = seat(group.servers().get(0), Account.AGENT.password());
         seats.add(seat);
         // It follows nobody, so it goes on as it was.
-        seat.await("log_bin is OFF", seen -> says(seen, "no replica could follow it"));
-        assertThat(obstacle(seat, "innodb_force_recovery is 1")).contains("(must be 0)");
+        problem(seat, ProblemCode.BINLOG_DISABLED, "log_bin is OFF");
+        obstacle(seat, ProblemCode.SETTING_BLOCKS_WRITES, "innodb_force_recovery is 1");
         seat.server.asRoot("SET GLOBAL TRANSACTION READ ONLY");
-        assertThat(obstacle(seat, "_read_only is ON")).contains("writes of new connections fail");
+        obstacle(seat, ProblemCode.SETTING_BLOCKS_WRITES, "_read_only is ON");
     }
 
     /** The statement may wait for as long as the test does. */
@@ -709,7 +758,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             replica.awaitState(ServerState.RUNNING);
             replica.engine.follow(new Following(primary.server.address(), true), Seat.LIMIT);
             primary.await("every write", seen -> writes.stream().allMatch(CompletableFuture::isDone));
-            primary.await("the usual limit", seen -> !says(seen, "max_connections is"));
+            primary.await("the usual limit", seen -> !reports(seen, ProblemCode.MAX_CONNECTIONS_RAISED));
         } finally {
             clients.shutdownNow();
         }
@@ -720,7 +769,6 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     void aLockThatLetsNoWriteThroughIsTold() throws Exception {
         losslessGroup(2);
         Seat<SqlServer> primary = seats.get(0);
-        String told = "a lock on the whole server";
         // Where no write has come through since a promotion, such a lock is ended.
         primary.look();
         primary.write(1);
@@ -730,10 +778,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 Statement statement = backup.createStatement()) {
             statement.execute("FLUSH TABLES WITH READ LOCK");
             CompletableFuture<Void> write = CompletableFuture.runAsync(() -> insist(primary, 2), client);
-            primary.await(told, seen -> says(seen, told));
+            primary.await("the lock", seen -> reports(seen, ProblemCode.GLOBAL_LOCK_HELD));
             statement.execute("UNLOCK TABLES");
             write.join();
-            primary.await("no lock", seen -> !says(seen, told));
+            primary.await("no lock", seen -> !reports(seen, ProblemCode.GLOBAL_LOCK_HELD));
         } finally {
             client.shutdownNow();
         }
@@ -751,15 +799,6 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
     /** What makes a replica apply so many seconds late. */
     abstract List<String> delay(int seconds);
-
-    static String obstacle(Seat<SqlServer> seat, String part) throws Exception {
-        Observation seen = seat.await(
-                part, now -> now.fitness().obstacles().stream().anyMatch(sentence -> sentence.contains(part)));
-        return seen.fitness().obstacles().stream()
-                .filter(sentence -> sentence.contains(part))
-                .findFirst()
-                .orElseThrow();
-    }
 
     @Override
     final void changeReplicationPassword(SqlServer server) throws SQLException {
@@ -891,9 +930,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         .reaches(position(source, seen.fitness().purged())))
                 .isFalse();
         replica.engine.follow(new Following(source.server.address(), true), Seat.LIMIT);
-        replica.await(
-                "what to do",
-                now -> now.fitness().obstacles().stream().anyMatch(sentence -> sentence.contains("hactl rebuild")));
+        obstacle(replica, ProblemCode.REBUILD_REQUIRED, source.server.address().toString());
         for (int i = 0; i < 3; i++) {
             replica.engine.follow(new Following(source.server.address(), true), Seat.LIMIT);
             long until = System.nanoTime() + 500_000_000L;

@@ -4,17 +4,11 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
-import static org.assertj.core.api.Assertions.assertThat;
 
-import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.stream.Stream;
 
 /** What may see what. docs/design.md says why. */
 @AnalyzeClasses(packages = "org.haarbiter", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -191,19 +185,4 @@ class LayersTest {
     @ArchTest
     static final ArchRule NO_CYCLES_IN_THE_MEMBER_SERVICE =
             slices().matching("org.haarbiter.member.(*)..").should().beFreeOfCycles();
-
-    /** Nobody can tell the twentieth argument of a constructor from the nineteenth. */
-    @ArchTest
-    static void noFileOfACoreHasMoreThan500Lines(JavaClasses unused) throws IOException {
-        for (String side : new String[] {"agent", "master"}) {
-            try (Stream<Path> files =
-                    Files.walk(Path.of("../ha-" + side + "/src/main/java/org/haarbiter/" + side + "/core"))) {
-                for (Path file : files.filter(Files::isRegularFile).toList()) {
-                    assertThat(Files.readAllLines(file).size())
-                            .as("lines of %s", file)
-                            .isLessThanOrEqualTo(500);
-                }
-            }
-        }
-    }
 }

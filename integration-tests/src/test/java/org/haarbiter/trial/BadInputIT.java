@@ -117,7 +117,7 @@ class BadInputIT {
 
             other.asRoot("SET GLOBAL read_only = 1");
             other.provisionReplicaOf(first);
-            awaitShown(arena, "promoted, DNS pending", "status");
+            awaitShown(arena, "DNS_PENDING", "status");
             assertThat(awaitShown(arena, "BADSIG", "why", Arena.GROUP)).contains("Copy the secret");
             arena.api()
                     .await(
@@ -148,7 +148,7 @@ class BadInputIT {
         System.out.println("with a silent DNS server the first write at the new primary came after "
                 + outage.firstNewMillis() + " ms");
         SqlServer fresh = arena.group().at(outage.newServer());
-        assertThat(awaitShown(arena, "promoted, DNS pending", "status")).contains(fresh.name());
+        assertThat(awaitShown(arena, "DNS_PENDING", "status")).contains(fresh.name());
         assertThat(awaitShown(arena, "pending", "group", "show", Arena.GROUP)).contains(fresh.name());
         assertThat(awaitShown(arena, fresh.name(), "log")).contains("pending");
         awaitMetric(arena, "ha_dns_pending{group=\"" + Arena.GROUP + "\",} 1.0");
@@ -213,8 +213,8 @@ class BadInputIT {
         long start = System.nanoTime();
         long before = linesAboutM3(log);
         arena.master("m3").close();
-        assertThat(awaitShown(arena, "master m3 (127.0.0.1:17103) is unreachable", "status"))
-                .contains("start it, or: hactl master remove m3 --reason ...");
+        assertThat(awaitShown(arena, "MASTER_UNREACHABLE", "status"))
+                .contains("127.0.0.1:17103", "hactl master remove m3 --reason ...");
         URI metrics =
                 URI.create("http://" + replica.address().host() + ":" + (17_400 + replica.serverId()) + "/metrics");
         await("the agent counts two masters", () -> fetch(metrics).contains("ha_agent_masters_connected 2.0"));

@@ -125,7 +125,7 @@ class ClustersIT {
                 }
                 arena.master("m1").kill9();
                 assertThat(hactl(3, "status").out())
-                        .contains("cluster west: no master can be reached")
+                        .containsPattern("ARBITER_CLUSTER_UNAVAILABLE west: .*no master can be reached")
                         .containsPattern("east +members");
                 long killed = System.nanoTime();
                 primary.kill9();

@@ -102,6 +102,7 @@ class ConsoleIT {
     private static void aDeadMemberShowsInItsGroupAndItsSite(Browser browser, Arena arena, String dead)
             throws Exception {
         browser.await("tr", "\u2715 dead");
+        browser.await(".problems", "warning SERVER_DOWN " + dead + ": ");
         assertThat(cells(browser, "Members", "Lag", dead))
                 .as("the lag of a dead member")
                 .containsExactly("\u2013");
@@ -109,6 +110,7 @@ class ConsoleIT {
                         .code())
                 .isZero();
         browser.await("h1", "has a problem, and is paused");
+        browser.await(".problems li:has([data-act=resume])", "FAILOVER_PAUSED");
         assertThat(Hactl.ended(arena, "resume", Arena.GROUP, "--reason", "a test")
                         .code())
                 .isZero();

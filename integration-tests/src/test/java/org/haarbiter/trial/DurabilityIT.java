@@ -10,6 +10,7 @@ import java.util.function.BooleanSupplier;
 import org.haarbiter.admin.GroupView;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.lab.WriteLoad;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -56,7 +57,9 @@ class DurabilityIT {
                         "has commits wait again",
                         LIMIT,
                         g -> g.promise().acknowledgers() == 1
-                                && g.problems().stream().anyMatch(p -> p.contains("somebody made commits wait for 0")));
+                                && g.problems().stream()
+                                        .anyMatch(p -> p.code() == ProblemCode.SERVER_CHANGED_EXTERNALLY
+                                                && p.toString().contains("set to 0")));
         assertThat(primary.askRoot("SELECT @@global." + setting))
                 .as(group.problems().toString())
                 .isEqualTo(mysql ? "4294967295" : "1");
@@ -78,7 +81,9 @@ class DurabilityIT {
                         Arena.GROUP,
                         "tells of the replica that somebody meddled with",
                         LIMIT,
-                        g -> g.problems().stream().anyMatch(p -> p.contains("somebody made this replica stop")));
+                        g -> g.problems().stream()
+                                .anyMatch(p -> p.code() == ProblemCode.SERVER_CHANGED_EXTERNALLY
+                                        && !p.subject().equals(primary.name())));
         arena.api().awaitWhole(Arena.GROUP, MEMBERS, LIMIT);
     }
 
@@ -100,8 +105,7 @@ class DurabilityIT {
                             Arena.GROUP,
                             "says that writes wait",
                             LIMIT,
-                            g -> g.problems().stream()
-                                    .anyMatch(p -> p.contains("writes of " + primary.name() + " wait")));
+                            g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.WRITES_WAITING_FOR_ACKS));
             String why = Hactl.ended(arena, "why", Arena.GROUP).out();
             assertThat(why).contains("ACKNOWLEDGERS_LOST");
             Ended ended = Hactl.ended(
@@ -126,7 +130,7 @@ class DurabilityIT {
                             Arena.GROUP,
                             "refuses an automatic switch that could lose writes",
                             LIMIT,
-                            g -> g.problems().stream().anyMatch(p -> p.contains("no automatic switch")));
+                            g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.FAILOVER_BLOCKED));
             for (SqlServer replica : replicas) {
                 replica.restart();
             }

@@ -110,7 +110,7 @@ class ElasticsearchFaultsIT {
         ElasticsearchNode elected = cluster.electedMaster();
         ElasticsearchNode node =
                 cluster.nodes().stream().filter(n -> n != elected).findFirst().orElseThrow();
-        String told = "node " + node.name() + " is " + state;
+        String told = "Node " + node.name() + " is " + state;
         try (WriteLoad load = WriteLoad.start(arena.byName(), behaviour(arena, arena.clients("south")))) {
             load.awaitAcknowledged(3 * WRITES, LIMIT);
             long struck = System.nanoTime();
@@ -304,7 +304,7 @@ class ElasticsearchFaultsIT {
                 .filter(member -> member.name().equals(cluster.name()))
                 .map(MemberView::problems)
                 .anyMatch(problems -> problems.stream()
-                        .anyMatch(problem -> List.of(words).stream().allMatch(problem::contains)));
+                        .anyMatch(problem -> List.of(words).stream().allMatch(problem.message()::contains)));
     }
 
     private WriteLoad.Behaviour behaviour(Arena arena, Host host) {

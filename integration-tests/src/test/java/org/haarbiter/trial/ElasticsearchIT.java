@@ -14,6 +14,7 @@ import org.haarbiter.lab.DnsQuestion;
 import org.haarbiter.lab.ElasticsearchCluster;
 import org.haarbiter.lab.ElasticsearchNode;
 import org.haarbiter.lab.WriteLoad;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -90,8 +91,8 @@ class ElasticsearchIT {
         market.freeze();
         awaitAddresses(arena, CLASS, BACKUP);
         assertThat(Hactl.ended(arena, "why", Arena.GROUP).out())
-                .contains("traffic class " + CLASS + " is pinned to " + MARKET)
-                .contains("it has fallen back to " + BACKUP);
+                .contains("TRAFFIC_CLASS_UNHEALTHY", CLASS + " is pinned to " + MARKET)
+                .contains("fallen back to " + BACKUP);
         market.thaw();
         awaitAddresses(arena, CLASS, MARKET);
         awaitWhole(arena);
@@ -184,6 +185,8 @@ class ElasticsearchIT {
         return group.members().stream()
                 .filter(m -> m.name().equals(member))
                 .map(MemberView::problems)
-                .anyMatch(problems -> problems.stream().anyMatch(p -> p.startsWith("node " + node + " is dead")));
+                .anyMatch(problems -> problems.stream()
+                        .anyMatch(p -> p.code() == ProblemCode.CLUSTER_NODE_UNHEALTHY
+                                && p.message().contains(node + " is dead")));
     }
 }

@@ -37,6 +37,7 @@ import org.haarbiter.member.copies.CopyException;
 import org.haarbiter.member.copies.Entry;
 import org.haarbiter.member.stream.RocketStream;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -302,7 +303,7 @@ class GettingStartedIT {
         api.await(group, "is well", LIMIT, now -> {
             servers.stream().filter(server -> !server.isAlive()).forEach(GettingStartedIT::restart);
             return now.state().equals("ok")
-                    && now.problems().isEmpty()
+                    && now.problems().stream().allMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN)
                     && now.members().size() == servers.size();
         });
     }

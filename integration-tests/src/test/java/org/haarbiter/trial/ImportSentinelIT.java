@@ -24,6 +24,8 @@ import org.haarbiter.lab.SentinelProcess;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -216,7 +218,10 @@ class ImportSentinelIT {
                                         .awaited()
                                         .equals(List.of(last.address().toString())));
         assertThat(waiting.phase()).isEqualTo("none");
-        assertThat(waiting.problems().get(0)).contains("nothing is heard of the agents of " + last.address());
+        assertThat(waiting.problems().get(0))
+                .returns(ProblemCode.GROUP_NOT_ADOPTED, Problem::code)
+                .asString()
+                .contains("nothing is heard of the agents of " + last.address());
 
         process(agents, last).start();
         GroupView adopted = arena.api()
@@ -292,9 +297,8 @@ class ImportSentinelIT {
             System.out.println(said.said());
             assertThat(said.code()).isZero();
             assertThat(said.out())
-                    .containsPattern(
-                            "replica " + server(2) + " is s_down,?(disconnected)?: adoption waits until it runs")
-                    .contains("the Sentinel " + closed.address() + " can't be asked: NOAUTH")
+                    .containsPattern("IMPORT_SERVER_UNHEALTHY " + server(2) + ": .*s_down")
+                    .containsPattern("IMPORT_SENTINELS_DISAGREE " + closed.address() + ": .*NOAUTH")
                     .containsPattern(server(2) + " +replica +s_down");
 
             Ended locked = alone("import", "sentinel", closed.address().toString());

@@ -207,7 +207,7 @@ class IntegrationsIT {
             said(arena, "a is drained; 'shop' leads to ", "endpoint", "drain", "shop", "a", "--reason", "new kernel");
             awaitEverywhere(arena, name, "A", shop(3));
             Objects.requireNonNull(servers.get(shop(3))).stop(0);
-            awaitShown(arena, "clients are sent to it all the same");
+            awaitShown(arena, "Clients are still sent to it");
             awaitEverywhere(arena, name, "A", shop(3));
             servers.put(shop(2), serve(shop(2), port));
             awaitEverywhere(arena, name, "A", shop(2));

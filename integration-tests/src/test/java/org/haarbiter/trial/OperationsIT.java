@@ -30,6 +30,7 @@ import org.haarbiter.lab.ServerProcess;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.lab.WriteHistory;
 import org.haarbiter.lab.WriteLoad;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -223,7 +224,9 @@ class OperationsIT {
                         GROUP,
                         "expects what is wrong with " + replica,
                         LIMIT,
-                        group -> group.problems().stream().anyMatch(p -> p.startsWith("expected: " + replica)));
+                        group -> group.problems().stream()
+                                .anyMatch(p -> p.code() == ProblemCode.MEMBER_IN_DOWNTIME
+                                        && p.subject().equals(replica)));
         server.restart();
         done(arena, "downtime", GROUP, replica, "--end", WHY);
         whole(arena);
@@ -256,7 +259,8 @@ class OperationsIT {
                             "says that " + replica + " is behind",
                             LIMIT,
                             group -> group.problems().stream()
-                                    .anyMatch(p -> p.startsWith(replica + ": is ") && p.contains(" s behind")));
+                                    .anyMatch(p -> p.code() == ProblemCode.REPLICATION_LAG_HIGH
+                                            && p.subject().equals(replica)));
         }
         whole(arena);
     }
@@ -595,7 +599,8 @@ class OperationsIT {
                         LIMIT,
                         group -> group.members().size() == MEMBERS - 1
                                 // The primary's agent closes its link to the removed one a moment later.
-                                && group.problems().stream().noneMatch(problem -> problem.contains(gone.name())));
+                                && group.problems().stream()
+                                        .noneMatch(problem -> problem.toString().contains(gone.name())));
         assertThat(hactl(arena, "status").out()).doesNotContain(gone.name());
     }
 

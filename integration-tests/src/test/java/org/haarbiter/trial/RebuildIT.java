@@ -160,7 +160,7 @@ class RebuildIT {
                                     g -> member(g, old).writes().sealedEpoch() == g.epoch());
                 }
                 assertThat(Hactl.ended(arena, "group", "show", Arena.GROUP).out())
-                        .contains("its log was reset while it took writes");
+                        .contains("log was reset while it was writable");
                 Ended ended = Hactl.ended(
                         arena, "rebuild", Arena.GROUP, old.name(), "--yes", "--reason", "its log was reset");
                 assertThat(ended.code()).as(ended.said()).isZero();

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import org.haarbiter.admin.GroupView;
 import org.haarbiter.lab.SqlServer;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -41,8 +42,7 @@ class RepeatedFailoverIT {
             SqlServer first = arena.awaitSteady(LIMIT);
             first.kill9();
             GroupView second = awaitOtherPrimary(arena, first.name());
-            assertThat(Hactl.ended(arena, "why", Arena.GROUP).out())
-                    .contains("not again yet: the group has failed over");
+            assertThat(Hactl.ended(arena, "why", Arena.GROUP).out()).contains("FAILOVER_COOLDOWN");
 
             SqlServer next = arena.group().servers().stream()
                     .filter(server -> server.name().equals(second.primary()))
@@ -54,7 +54,9 @@ class RepeatedFailoverIT {
                             Arena.GROUP,
                             "waits before it fails over again",
                             LIMIT,
-                            g -> g.problems().stream().anyMatch(p -> p.contains("hactl ack " + Arena.GROUP)));
+                            g -> g.problems().stream()
+                                    .anyMatch(p -> p.code() == ProblemCode.FAILOVER_BLOCKED
+                                            && p.command().equals("ack " + Arena.GROUP)));
             assertThat(waiting.epoch()).isEqualTo(second.epoch());
             assertThat(waiting.state()).isEqualTo("down");
 

@@ -127,7 +127,7 @@ class SecurityIT {
                         .replace("agent-members-redis-1", "agent-members-foreign"));
         assertThat(hostCheck(foreign))
                 .contains("NOT   master " + HOST + ":14201")
-                .contains("must name a master: ha-arbiter://staging/master/");
+                .contains("TLS_CERTIFICATE_REJECTED", "must name a master: ha-arbiter://staging/master/");
     }
 
     private static String hostCheck(Path settings) throws Exception {

@@ -13,6 +13,7 @@ import org.haarbiter.dns.ServerReading;
 import org.haarbiter.dns.ServerReading.Difference;
 import org.haarbiter.dns.WantedNames;
 import org.haarbiter.dns.WantedNames.AddressName;
+import org.haarbiter.words.Problem;
 
 /** A zone in this process: for tests, and for set-ups without DNS ({@code dns: memory}). Thread-safe; never blocks. */
 public final class MemoryDns implements DnsProvider {
@@ -115,10 +116,10 @@ public final class MemoryDns implements DnsProvider {
     }
 
     @Override
-    public synchronized List<String> warnings(WantedNames wanted, Duration limit) {
+    public synchronized List<Problem> warnings(WantedNames wanted, Duration limit) {
         return switch (manner) {
-            case UNREACHABLE -> List.of(name() + ": no answer");
-            case REFUSES -> List.of(name() + " was told to refuse updates");
+            case UNREACHABLE -> List.of(DnsProvider.checkFailed(name() + ": no answer"));
+            case REFUSES -> List.of(DnsProvider.checkFailed(name() + " was told to refuse updates"));
             case ANSWERS, LOSES_ANSWERS -> List.of();
         };
     }

@@ -27,6 +27,8 @@ import org.haarbiter.dns.zone.ZoneRecords;
 import org.haarbiter.dns.zone.ZoneRecords.AddressRecords;
 import org.haarbiter.dns.zone.ZoneRecords.Held;
 import org.haarbiter.dns.zone.ZoneRecords.RecordSet;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Name;
@@ -337,31 +339,32 @@ public final class PowerDnsApiProvider implements DnsProvider {
 
     /** Checks that the API accepts this key for this zone, and reports zone settings that keep changes from being seen. */
     @Override
-    public List<String> warnings(WantedNames wanted, Duration limit) {
+    public List<Problem> warnings(WantedNames wanted, Duration limit) {
         if (closed) {
-            return List.of(name() + " is closed");
+            return List.of(DnsProvider.checkFailed(name() + " is closed"));
         }
         long deadline = System.nanoTime() + limit.toNanos();
-        List<String> warnings = new ArrayList<>();
+        List<Problem> warnings = new ArrayList<>();
         try {
             JsonNode settled = api.zone(deadline);
             String serial = settled.path("soa_edit_api").asText();
             if (KINDS_WITH_SECONDARIES.contains(settled.path("kind").asText())
                     && (serial.isEmpty() || serial.equals("OFF"))) {
-                warnings.add(
-                        "zone " + zone + ": SOA-EDIT-API is '" + serial + "' (should be DEFAULT or INCREASE), so its"
-                                + " serial number doesn't grow and secondaries copy nothing. Run: pdnsutil set-meta "
-                                + zone.toString(true) + " SOA-EDIT-API INCREASE");
+                warnings.add(Problem.warning(
+                        ProblemCode.DNS_SERIAL_NOT_INCREASED,
+                        "SOA-EDIT-API is '" + serial + "' in zone " + zone + " and should be DEFAULT or INCREASE."
+                                + " The serial number does not grow, so secondaries copy nothing.",
+                        "Run: pdnsutil set-meta " + zone.toString(true) + " SOA-EDIT-API INCREASE"));
             }
             for (Record record :
                     standing(Set.of(zone), deadline).records().getOrDefault(new RecordSet(zone, Type.SOA), List.of())) {
-                String warning = record instanceof SOARecord soa ? NegativeTtl.warning(zone, soa) : null;
+                Problem warning = record instanceof SOARecord soa ? NegativeTtl.warning(zone, soa) : null;
                 if (warning != null) {
                     warnings.add(warning);
                 }
             }
         } catch (ApiProblem e) {
-            warnings.add(e.sentence());
+            warnings.add(DnsProvider.checkFailed(e.sentence()));
         }
         return warnings;
     }

@@ -23,6 +23,8 @@ import org.haarbiter.dns.zone.Reply;
 import org.haarbiter.dns.zone.ZoneReader;
 import org.haarbiter.dns.zone.ZoneRecords;
 import org.haarbiter.dns.zone.ZoneRecords.Held;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.Record;
@@ -151,16 +153,16 @@ public final class Rfc2136Provider implements DnsProvider {
      * condition holds.
      */
     @Override
-    public List<String> warnings(WantedNames wanted, Duration limit) {
+    public List<Problem> warnings(WantedNames wanted, Duration limit) {
         long deadline = System.nanoTime() + limit.toNanos();
         if (closed) {
-            return List.of(name() + " is closed");
+            return List.of(DnsProvider.checkFailed(name() + " is closed"));
         }
         ZoneRecords records;
         try {
             records = new ZoneRecords(zone, wanted, settings.epochTtlSeconds());
         } catch (IllegalArgumentException e) {
-            return List.of(String.valueOf(e.getMessage()));
+            return List.of(DnsProvider.checkFailed(String.valueOf(e.getMessage())));
         }
         Update trial = new Update(zone);
         records.addTo(trial, NEVER_HELD);
@@ -169,24 +171,26 @@ public final class Rfc2136Provider implements DnsProvider {
         if (!UpdateAnswer.isPrerequisiteFailure(probe)) {
             return List.of(
                     UpdateAnswer.isTaken(probe)
-                            ? settings.updateServer()
-                                    + " took an update whose prerequisite doesn't hold: it doesn't fence"
-                                    + " old epochs. Use another server"
-                            : answers.outcome(probe).detail());
+                            ? Problem.warning(
+                                    ProblemCode.DNS_PREREQUISITES_IGNORED,
+                                    settings.updateServer() + " accepted an update whose prerequisite does not hold,"
+                                            + " so it does not reject updates of old epochs.",
+                                    "Use another DNS server.")
+                            : DnsProvider.checkFailed(answers.outcome(probe).detail()));
         }
         Reply reply = soa(deadline);
         Message message = reply.message();
         if (reply.kind() != Reply.Kind.ANSWERED || message == null) {
-            return List.of(answers.outcome(reply).detail());
+            return List.of(DnsProvider.checkFailed(answers.outcome(reply).detail()));
         }
         for (Record record : message.getSection(Section.ANSWER)) {
             if (record instanceof SOARecord soa) {
-                String warning = NegativeTtl.warning(zone, soa);
+                Problem warning = NegativeTtl.warning(zone, soa);
                 return warning == null ? List.of() : List.of(warning);
             }
         }
-        return List.of(settings.updateServer() + " has no SOA record for zone " + settings.zone()
-                + ": see that it serves the zone");
+        return List.of(
+                DnsProvider.checkFailed(settings.updateServer() + " has no SOA record for zone " + settings.zone()));
     }
 
     private Reply soa(long deadlineNanos) {
@@ -207,7 +211,7 @@ public final class Rfc2136Provider implements DnsProvider {
         ZoneRecords records = new ZoneRecords(zone, example, settings.epochTtlSeconds());
         for (int round = 0; round < WARM_UP_ROUNDS; round++) {
             ZoneReader.readAll(settings.updateServer(), List.of(records), key, System.nanoTime() + WARM_UP_NANOS);
-            List<String> unusual = warnings(example, Duration.ofNanos(WARM_UP_NANOS));
+            List<Problem> unusual = warnings(example, Duration.ofNanos(WARM_UP_NANOS));
             if (!unusual.isEmpty()) {
                 return; // no use in going on; whoever publishes or checks is told
             }

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.haarbiter.settings.Credentials;
 import org.haarbiter.settings.OwnerOnlyFile;
 import org.haarbiter.settings.Section;
@@ -121,7 +122,7 @@ public record DnsServerSettings(
         keys = copy(keys);
         regions = List.copyOf(regions);
         clientSubnetFrom = List.copyOf(clientSubnetFrom);
-        List<String> mistakes = new ArrayList<>();
+        List<Mistake> mistakes = new ArrayList<>();
         checkListen(listen, mistakes);
         range("threads", threads, 1, 64, mistakes);
         range("max-connections", tcp.maxConnections(), 1, 100_000, mistakes);
@@ -135,16 +136,39 @@ public record DnsServerSettings(
         range("rate-limit responses-per-second", rateLimit.responsesPerSecond(), 0, 1_000_000, mistakes);
         range("rate-limit slip", rateLimit.slip(), 0, 100, mistakes);
         if (serverId.getBytes(StandardCharsets.UTF_8).length > MAX_SERVER_ID_BYTES) {
-            mistakes.add("server-id: '" + serverId + "' (must have at most " + MAX_SERVER_ID_BYTES + " bytes)");
+            mistakes.add(new Mistake(
+                    "server-id", "'" + serverId + "'", "must have at most " + MAX_SERVER_ID_BYTES + " bytes"));
         }
         if (!cookieSecret.isEmpty() && !SECRET.matcher(cookieSecret).matches()) {
-            mistakes.add("cookie secret: " + cookieSecret.length()
-                    + " characters (must be 32 hexadecimal digits; make them with: openssl rand -hex 16)");
+            mistakes.add(new Mistake(
+                    "cookie secret",
+                    cookieSecret.length() + " characters",
+                    "must be 32 hexadecimal digits; make them with: openssl rand -hex 16"));
         }
         checkZones(zones, keys, mistakes);
         checkRegions(regions, regionsFile, mistakes);
         if (!mistakes.isEmpty()) {
-            throw new IllegalArgumentException(String.join("\n", mistakes));
+            throw new InvalidSettingsException(mistakes);
+        }
+    }
+
+    /** An invalid value of a key, and what was expected. */
+    private record Mistake(String key, String value, String expected) {
+        @Override
+        public String toString() {
+            return key + ": " + value + " (" + expected + ")";
+        }
+    }
+
+    /** Carries the mistakes as data, so that {@link #read} can report each at its line of the settings file. */
+    private static final class InvalidSettingsException extends IllegalArgumentException {
+        private static final long serialVersionUID = 1;
+
+        private final transient List<Mistake> mistakes;
+
+        InvalidSettingsException(List<Mistake> mistakes) {
+            super(mistakes.stream().map(Mistake::toString).collect(Collectors.joining("\n")));
+            this.mistakes = List.copyOf(mistakes);
         }
     }
 
@@ -163,9 +187,9 @@ public record DnsServerSettings(
         return Collections.unmodifiableSortedMap(copy);
     }
 
-    private static void checkListen(List<Endpoint> listen, List<String> mistakes) {
+    private static void checkListen(List<Endpoint> listen, List<Mistake> mistakes) {
         if (listen.isEmpty() || listen.size() > 16) {
-            mistakes.add("listen: " + listen.size() + " addresses (must be 1 to 16)");
+            mistakes.add(new Mistake("listen", listen.size() + " addresses", "must be 1 to 16"));
         }
         for (Endpoint endpoint : listen) {
             byte[] four = Address.toByteArray(endpoint.host(), Address.IPv4);
@@ -175,22 +199,27 @@ public record DnsServerSettings(
                 any &= octet == 0;
             }
             if (address == null || any) {
-                mistakes.add("listen: " + endpoint
-                        + " (must be an address of this machine, IPv4 or IPv6; where it has several, list each that"
-                        + " clients ask: answers must come from the address that was asked)");
+                mistakes.add(new Mistake(
+                        "listen",
+                        endpoint.toString(),
+                        "must be an address of this machine, IPv4 or IPv6; where it has several, list each that"
+                                + " clients ask: answers must come from the address that was asked"));
             }
         }
     }
 
     private static void checkZones(
-            SortedMap<String, Zone> zones, SortedMap<String, SigningKey> keys, List<String> mistakes) {
+            SortedMap<String, Zone> zones, SortedMap<String, SigningKey> keys, List<Mistake> mistakes) {
         if (zones.isEmpty() || zones.size() > 64) {
-            mistakes.add("zones: " + zones.size() + " (must be 1 to 64)");
+            mistakes.add(new Mistake("zones", Integer.toString(zones.size()), "must be 1 to 64"));
         }
         zones.forEach((name, zone) -> {
-            String problem = name.equals(".") ? "'.' (must be a domain name)" : WireName.problem(name, false);
-            if (problem != null) {
-                mistakes.add("zones: " + problem);
+            if (name.equals(".") || WireName.problem(name, false) != null) {
+                mistakes.add(
+                        new Mistake(
+                                "zones",
+                                "'" + name + "'",
+                                "must be a domain name of at most 255 bytes, with labels of 1 to 63 letters, digits, '-' or '_'"));
             }
             for (String key : zone.transferKeys()) {
                 checkKey("zones " + name + " transfer-keys", key, keys, mistakes);
@@ -201,10 +230,10 @@ public record DnsServerSettings(
                 String host = secondary.address().host();
                 if (Address.toByteArray(host, Address.IPv4) == null
                         && Address.toByteArray(host, Address.IPv6) == null) {
-                    mistakes.add(what + ": (must be an IPv4 or IPv6 address)");
+                    mistakes.add(new Mistake(what, host, "must be an IPv4 or IPv6 address"));
                 }
                 if (seen.contains(secondary.address())) {
-                    mistakes.add(what + ": (is listed twice; must be listed once)");
+                    mistakes.add(new Mistake(what, "listed twice", "must be listed once"));
                 }
                 seen.add(secondary.address());
                 if (!secondary.key().isEmpty()) {
@@ -214,33 +243,36 @@ public record DnsServerSettings(
         });
     }
 
-    private static void checkKey(String what, String key, SortedMap<String, SigningKey> keys, List<String> mistakes) {
+    private static void checkKey(String what, String key, SortedMap<String, SigningKey> keys, List<Mistake> mistakes) {
         if (!keys.containsKey(key)) {
-            mistakes.add(what + ": " + key + " (must be one of keys: "
-                    + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet())) + ")");
+            mistakes.add(new Mistake(
+                    what,
+                    key,
+                    "must be one of keys: " + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet()))));
         }
     }
 
-    private static void checkRegions(List<String> regions, @Nullable Path file, List<String> mistakes) {
+    private static void checkRegions(List<String> regions, @Nullable Path file, List<Mistake> mistakes) {
         if (regions.size() > MAX_REGIONS || regions.stream().distinct().count() < regions.size()) {
-            mistakes.add("regions: " + regions + " (must be at most " + MAX_REGIONS + ", each once)");
+            mistakes.add(new Mistake("regions", regions.toString(), "must be at most " + MAX_REGIONS + ", each once"));
         }
         for (String region : regions) {
             if (!Section.NAME.matcher(region).matches()) {
-                mistakes.add("regions: '" + region + "' (must be letters, digits, '.', '_' or '-')");
+                mistakes.add(new Mistake("regions", "'" + region + "'", "must be letters, digits, '.', '_' or '-'"));
             }
         }
         if (regions.isEmpty() == (file != null)) {
             mistakes.add(
                     file == null
-                            ? "regions-file: missing (must say which networks are in which of " + regions + ")"
-                            : "regions: none (must list those that stand in " + file + ")");
+                            ? new Mistake(
+                                    "regions-file", "missing", "must say which networks are in which of " + regions)
+                            : new Mistake("regions", "none", "must list those that stand in " + file));
         }
     }
 
-    private static void range(String what, int value, int min, int max, List<String> mistakes) {
+    private static void range(String what, int value, int min, int max, List<Mistake> mistakes) {
         if (value < min || value > max) {
-            mistakes.add(what + ": " + value + " (must be " + min + " to " + max + ")");
+            mistakes.add(new Mistake(what, Integer.toString(value), "must be " + min + " to " + max));
         }
     }
 
@@ -293,17 +325,8 @@ public record DnsServerSettings(
                     section.strings("regions", 0, MAX_REGIONS, Section.NAME, "a region's name"),
                     regional ? section.path("regions-file") : null,
                     networks(section, "client-subnet-from", EVERYBODY));
-        } catch (IllegalArgumentException e) {
-            for (String problem : String.valueOf(e.getMessage()).split("\n", -1)) {
-                int colon = problem.indexOf(": ");
-                String text = problem.substring(colon + 1).strip();
-                int expected = text.lastIndexOf(" (");
-                section.check(
-                        false,
-                        problem.substring(0, Math.max(0, colon)),
-                        text.substring(0, Math.max(0, expected)),
-                        text.substring(expected + 1).replaceAll("^\\(|\\)$", ""));
-            }
+        } catch (InvalidSettingsException e) {
+            e.mistakes.forEach(mistake -> section.check(false, mistake.key(), mistake.value(), mistake.expected()));
             return usual(new Endpoint("127.0.0.1", 53), List.of("invalid."));
         }
     }

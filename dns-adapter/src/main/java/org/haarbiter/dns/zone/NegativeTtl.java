@@ -1,5 +1,7 @@
 package org.haarbiter.dns.zone;
 
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.SOARecord;
@@ -12,15 +14,17 @@ public final class NegativeTtl {
 
     private NegativeTtl() {}
 
-    /** A warning with its remedy if the negative TTL is too long, as a sentence; otherwise null. */
-    public static @Nullable String warning(Name zone, SOARecord soa) {
+    /** The problem of a negative TTL that is too long; otherwise null. */
+    public static @Nullable Problem warning(Name zone, SOARecord soa) {
         // RFC 2308 5: the smaller of the two counts.
         long negative = Math.min(soa.getMinimum(), soa.getTTL());
         return negative <= MOST_SECONDS
                 ? null
-                : "zone " + zone + ": resolvers keep \"no such name\" for " + negative + " s (should be at most "
-                        + MOST_SECONDS
-                        + "). Lower the last number of its SOA record: a name that was asked for before it"
-                        + " existed stays unknown that long";
+                : Problem.warning(
+                        ProblemCode.DNS_NEGATIVE_TTL_HIGH,
+                        "The negative TTL of zone " + zone + " is " + negative + " s and should be at most "
+                                + MOST_SECONDS
+                                + " s. A name that was queried before it existed stays unknown that long.",
+                        "Lower the last number of the zone's SOA record.");
     }
 }

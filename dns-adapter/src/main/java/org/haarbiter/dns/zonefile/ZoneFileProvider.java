@@ -17,6 +17,7 @@ import org.haarbiter.dns.zone.AuthoritativeServers;
 import org.haarbiter.dns.zone.Reading;
 import org.haarbiter.dns.zone.ZoneRecords;
 import org.haarbiter.dns.zone.ZoneRecords.Held;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
@@ -188,11 +189,11 @@ public final class ZoneFileProvider implements DnsProvider {
 
     /** Checks that the file could be written and the reload command run, without doing either. */
     @Override
-    public List<String> warnings(WantedNames wanted, Duration limit) {
-        List<String> warnings = new ArrayList<>();
+    public List<Problem> warnings(WantedNames wanted, Duration limit) {
+        List<Problem> warnings = new ArrayList<>();
         for (String problem : Arrays.asList(file.problem(), reload.problem())) {
             if (problem != null) {
-                warnings.add(problem);
+                warnings.add(DnsProvider.checkFailed(problem));
             }
         }
         return warnings;

@@ -19,6 +19,8 @@ import org.haarbiter.dns.WantedNames.AddressName;
 import org.haarbiter.dns.lab.DnsServers;
 import org.haarbiter.dns.lab.PowerDnsServers;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -125,6 +127,7 @@ class PowerDnsApiIT extends DnsProviderContract {
         try (PowerDnsApiProvider closed = provider("closed.test", "localhost", API_KEY, List.of(servers.primary()))) {
             assertThat(closed.warnings(wanted(1, "10.0.0.1"), LIMIT))
                     .singleElement()
+                    .returns(ProblemCode.DNS_SERIAL_NOT_INCREASED, Problem::code)
                     .asString()
                     .contains("pdnsutil set-meta closed.test SOA-EDIT-API INCREASE");
         }

@@ -22,6 +22,8 @@ import org.haarbiter.dns.WantedNames;
 import org.haarbiter.dns.WantedNames.AddressName;
 import org.haarbiter.dns.rfc2136.FakeDnsServer.Request;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -687,9 +689,9 @@ class Rfc2136ProviderTest {
                 Rfc2136Provider provider = provider(server.endpoint())) {
             assertThat(provider.warnings(WANTED, PATIENCE))
                     .singleElement()
+                    .returns(ProblemCode.DNS_NEGATIVE_TTL_HIGH, Problem::code)
                     .asString()
-                    .contains("zone db.test.")
-                    .contains("300 s (should be at most 5)");
+                    .contains("zone db.test.", "300 s");
             zone.clear();
             zone.add(new SOARecord(origin, DClass.IN, 3600, origin, origin, 1, 60, 60, 3600, 2));
             assertThat(provider.warnings(WANTED, PATIENCE)).isEmpty();
@@ -706,8 +708,7 @@ class Rfc2136ProviderTest {
                 Rfc2136Provider provider = provider(server.endpoint())) {
             assertThat(provider.warnings(WANTED, PATIENCE))
                     .singleElement()
-                    .asString()
-                    .contains("it doesn't fence old epochs");
+                    .returns(ProblemCode.DNS_PREREQUISITES_IGNORED, Problem::code);
         }
     }
 

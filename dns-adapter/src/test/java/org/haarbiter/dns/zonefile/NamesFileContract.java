@@ -20,6 +20,8 @@ import org.haarbiter.dns.ServerReading;
 import org.haarbiter.dns.ServerReading.State;
 import org.haarbiter.dns.WantedNames;
 import org.haarbiter.dns.zonefile.ZoneFileSettings.Format;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -142,6 +144,7 @@ abstract class NamesFileContract extends DnsProviderContract {
                 });
         assertThat(provider().warnings(wanted(2, "10.0.0.2"), LIMIT))
                 .singleElement()
+                .returns(ProblemCode.DNS_CHECK_FAILED, Problem::code)
                 .asString()
                 .contains(words);
         assertThat(Files.readString(file)).isEqualTo(before);
@@ -155,6 +158,7 @@ abstract class NamesFileContract extends DnsProviderContract {
         assertThat(outcome.detail()).contains("directory doesn't exist");
         assertThat(provider.warnings(wanted(1, "10.0.0.1"), LIMIT))
                 .singleElement()
+                .returns(ProblemCode.DNS_CHECK_FAILED, Problem::code)
                 .asString()
                 .contains("directory doesn't exist");
     }
@@ -231,6 +235,7 @@ abstract class NamesFileContract extends DnsProviderContract {
     void reloadCommandThatIsMissingIsWarnedOf() {
         assertThat(provider(file, List.of("no-such-program")).warnings(wanted(1, "10.0.0.1"), LIMIT))
                 .singleElement()
+                .returns(ProblemCode.DNS_CHECK_FAILED, Problem::code)
                 .asString()
                 .contains("reload-command: 'no-such-program' (must be an executable in PATH");
     }

@@ -61,8 +61,7 @@ final class Acknowledgers {
         if (required != set && set == wish.acknowledgers()) {
             drifts.found(
                     "acknowledgers",
-                    "somebody made commits wait for " + required
-                            + " acknowledgements without limit (the arbiter had set " + set + ")",
+                    "The required acks were set to " + required + " outside the arbiter, which had set " + set + ".",
                     began);
         }
         set = required;

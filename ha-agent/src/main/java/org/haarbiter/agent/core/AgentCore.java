@@ -7,12 +7,14 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Traits;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
+import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Leases;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
@@ -457,13 +459,14 @@ public final class AgentCore {
         if (server == null) {
             server = Observation.unseen(ServerState.UNKNOWN, "not looked at yet", "");
         }
-        List<String> problems = new ArrayList<>(server.problems());
-        String failure = steps.failure();
+        List<Problem> problems = new ArrayList<>(server.problems());
+        Problem failure = steps.failure();
         if (failure != null) {
             problems.add(failure);
         }
         problems.addAll(steps.drifts(clocks.nanos()));
         problems.addAll(peers.refusals());
+        Fitness fitness = server.fitness();
         Goal wish = goal;
         Hold hold = steps.hold();
         // Also before a look has told that it began: what it holds is worth nothing any more.
@@ -489,7 +492,9 @@ public final class AgentCore {
                 promises.peering(wish, clocks.nanos()),
                 Guard.NONE,
                 server.node(),
-                problems,
-                server.fitness().named(identity.group(), identity.member()));
+                speaker.attribute(problems),
+                fitness.obstacles().isEmpty()
+                        ? fitness
+                        : fitness.withObstacles(speaker.attribute(fitness.obstacles())));
     }
 }

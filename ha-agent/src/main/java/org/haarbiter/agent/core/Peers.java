@@ -8,6 +8,8 @@ import java.util.TreeSet;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Role;
 import org.jspecify.annotations.Nullable;
 
@@ -126,11 +128,13 @@ final class Peers {
         newestEpoch = 0;
     }
 
-    /** Why peers don't let this primary go on, as sentences. */
-    List<String> refusals() {
-        List<String> sentences = new ArrayList<>();
-        refusals.forEach((peer, reason) -> sentences.add(
-                "no master answers, and the agent of " + peer + " doesn't let this primary go on: " + reason));
-        return sentences;
+    /** One problem for each peer that denies this primary a lease. */
+    List<Problem> refusals() {
+        List<Problem> problems = new ArrayList<>();
+        refusals.forEach((peer, reason) -> problems.add(Problem.critical(
+                ProblemCode.PEER_LEASE_DENIED,
+                "No master responds, and the agent of " + peer + " denies this primary a lease: " + reason + ".",
+                "Restore a majority of the masters.")));
+        return problems;
     }
 }

@@ -8,6 +8,8 @@ import org.haarbiter.agent.engine.Promotion;
 import org.haarbiter.agent.engine.Traits;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Role;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +40,7 @@ final class Steps {
 
     private @Nullable Step last;
     private long retryNanos = Long.MIN_VALUE;
-    private @Nullable String failure;
+    private @Nullable Problem failure;
 
     /** When this agent itself opened writes; unlike {@link Hold#openedNanos} not when it found them open. */
     private long promotedNanos = Long.MIN_VALUE;
@@ -118,13 +120,13 @@ final class Steps {
 
     /** Why the last step failed; null where it didn't. */
     @Nullable
-    String failure() {
+    Problem failure() {
         return failure;
     }
 
-    /** The settings that somebody else has changed lately, as sentences. */
-    List<String> drifts(long nowNanos) {
-        return drifts.sentences(nowNanos);
+    /** The settings that somebody else has changed lately. */
+    List<Problem> drifts(long nowNanos) {
+        return drifts.problems(nowNanos);
     }
 
     // What was seen.
@@ -359,7 +361,12 @@ final class Steps {
             rebuildNotBeforeNanos = nowNanos + AgentLimits.nanos(limits.rebuildRetryMillis());
             rebuiltEpoch = step.epoch();
         }
-        failure = problem;
+        failure = problem == null
+                ? null
+                : Problem.warning(
+                        ProblemCode.AGENT_COMMAND_FAILED,
+                        "A command to the server failed: " + problem + ".",
+                        "Fix the cause. The agent retries automatically.");
         if (problem == null) {
             succeeded(step, dead, nowNanos);
         }

@@ -37,6 +37,8 @@ import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerList;
 import org.haarbiter.words.PeerRequest;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -339,8 +341,13 @@ public final class AgentLoop implements AutoCloseable {
         Sighting whole = lastWord.apply(heartbeat.sighting());
         String copying = progress;
         if (copying != null) {
-            List<String> problems = new ArrayList<>(whole.problems());
-            problems.add(0, copying);
+            List<Problem> problems = new ArrayList<>(whole.problems());
+            // The progress replaces the engine's own, less detailed report.
+            problems.removeIf(problem -> problem.code() == ProblemCode.REBUILD_IN_PROGRESS);
+            problems.add(
+                    0,
+                    Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, copying, "")
+                            .about(whole.member()));
             whole = whole.withProblems(problems);
         }
         latest = whole;
@@ -497,7 +504,7 @@ public final class AgentLoop implements AutoCloseable {
     private void rebuild(Step.Rebuild step) throws EngineException {
         try {
             if (step.surplus()) {
-                progress = "rebuilt from " + step.donor() + ": what only this server holds is being saved";
+                progress = "Rebuilding from " + step.donor() + ": saving errant transactions.";
                 Surplus kept = engine.keepSurplus(step.primaryPosition(), surplusDirectory, SURPLUS_LIMIT);
                 if (kept != null) {
                     String sentence = kept.transactions() + " "
@@ -509,8 +516,8 @@ public final class AgentLoop implements AutoCloseable {
             }
             engine.rebuild(
                     step.donor(),
-                    (stage, done, total) -> progress = "rebuilt from " + step.donor() + ": " + stage + ", "
-                            + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB",
+                    (stage, done, total) -> progress = "Rebuilding from " + step.donor() + ": " + stage + ", "
+                            + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB.",
                     REBUILD_LIMIT);
         } finally {
             progress = null;

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.logging.Logging;
 import org.haarbiter.settings.SettingsException;
+import org.haarbiter.words.Problem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,7 +24,8 @@ public final class AgentMain {
             usage: ha-agent [check | fence-after-stop] --config FILE|DIRECTORY [--check]
 
               check              says whether this host is ready: the server's settings, the account's privileges (with the statement
-                                 that grants what is missing), disk, ports, masters, certificates; exit code 1 where it isn't
+                                 that grants what is missing), disk, ports, masters, certificates. Lists all problems, worst
+                                 first. Exit code 8 if the worst is a warning, 9 if it is critical
               fence-after-stop   for ExecStopPost in a systemd unit: fences the server, unless SERVICE_RESULT says that the agent
                                  stopped in good order, or the server is a replica at its work
               --config FILE      the settings; every key: docs/configuration.md. SIGHUP has them read again
@@ -91,7 +93,8 @@ public final class AgentMain {
     /** Reads each file, and looks at the host for each if asked to. Gives the exit code. */
     private static int check(SettingsFiles files, boolean host) {
         Map<Path, AgentSettings> taken = new HashMap<>();
-        int code = 0;
+        List<Problem> problems = new ArrayList<>();
+        boolean invalid = false;
         for (Path file : files.listSome()) {
             try {
                 AgentSettings settings = AgentSettings.read(file);
@@ -101,15 +104,22 @@ public final class AgentMain {
                     System.out.println(file + ": no mistakes");
                 }
                 for (HostCheck.Finding finding : host ? HostCheck.run(settings, file) : List.<HostCheck.Finding>of()) {
-                    System.out.println(finding.words());
-                    code = Math.max(code, finding.missing().isEmpty() ? 0 : 1);
+                    System.out.println(finding.summary());
+                    finding.problems()
+                            .forEach(problem -> problems.add(
+                                    problem.about(settings.identity().member())));
                 }
             } catch (SettingsException e) {
                 System.err.println(e.getMessage());
-                code = 2;
+                invalid = true;
             }
         }
-        return code;
+        if (!problems.isEmpty()) {
+            System.out.println();
+            HostCheck.report(problems).forEach(System.out::println);
+            System.out.println("Run 'hactl explain CODE' for details.");
+        }
+        return invalid ? 2 : HostCheck.exitCode(problems);
     }
 
     private static boolean leftInGoodOrder() {

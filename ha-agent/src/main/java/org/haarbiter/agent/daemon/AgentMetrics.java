@@ -4,8 +4,11 @@ import io.prometheus.client.Collector;
 import io.prometheus.client.CounterMetricFamily;
 import io.prometheus.client.GaugeMetricFamily;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 
@@ -63,11 +66,7 @@ final class AgentMetrics extends Collector {
                 seen.acknowledgers()));
         families.add(gauge(seen, "ha_accepted_epoch", "epoch of the newest goal that was accepted", (double)
                 seen.acceptedEpoch()));
-        families.add(gauge(
-                seen,
-                "ha_problems",
-                "sentences for an operator; hactl status shows them",
-                seen.problems().size()));
+        families.add(problems(seen));
         CounterMetricFamily steps = new CounterMetricFamily(
                 "ha_agent_steps",
                 "commands given to the server since the agent's start",
@@ -78,6 +77,25 @@ final class AgentMetrics extends Collector {
                         List.of(seen.group(), seen.member(), key.step(), key.outcome()), (double) count));
         families.add(steps);
         return families;
+    }
+
+    /** The label values come from two enums, so their number is bounded. */
+    private static GaugeMetricFamily problems(Sighting seen) {
+        GaugeMetricFamily family = new GaugeMetricFamily(
+                "ha_agent_problems",
+                "problems and promotion blockers that the agent has detected; hactl explain CODE describes each",
+                List.of("group", "member", "code", "severity"));
+        Stream.concat(seen.problems().stream(), seen.fitness().obstacles().stream())
+                .collect(Collectors.groupingBy(
+                        problem -> List.of(
+                                seen.group(),
+                                seen.member(),
+                                problem.code().name(),
+                                problem.severity().name().toLowerCase(Locale.ROOT)),
+                        LinkedHashMap::new,
+                        Collectors.counting()))
+                .forEach((labels, count) -> family.addMetric(labels, count.doubleValue()));
+        return family;
     }
 
     private static GaugeMetricFamily gauge(Sighting seen, String name, String help, double value) {

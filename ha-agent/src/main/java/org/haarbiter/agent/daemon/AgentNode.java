@@ -30,6 +30,8 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
@@ -69,7 +71,7 @@ public final class AgentNode implements AutoCloseable {
     private final AgentCore core;
     private long rememberedEpoch;
     private boolean remembering;
-    private @Nullable String epochProblem;
+    private @Nullable Problem epochProblem;
 
     /**
      * Starts at once.
@@ -214,14 +216,16 @@ public final class AgentNode implements AutoCloseable {
     private void remember(long epoch) {
         try {
             epochWriter.execute(() -> {
-                String problem = null;
+                Problem problem = null;
                 try {
                     epochFile.write(epoch);
                 } catch (IOException e) {
-                    problem = "epoch " + epoch + " can't be remembered: " + e
-                            + " (free space or mend the state directory)";
+                    problem = Problem.warning(
+                            ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
+                            "The agent cannot persist epoch " + epoch + ": " + e + ".",
+                            "Free space in the state directory, or fix its permissions.");
                 }
-                String failure = problem;
+                Problem failure = problem;
                 loop.post(() -> remembered(epoch, failure));
             });
         } catch (RejectedExecutionException e) {
@@ -229,14 +233,14 @@ public final class AgentNode implements AutoCloseable {
         }
     }
 
-    private void remembered(long epoch, @Nullable String problem) {
+    private void remembered(long epoch, @Nullable Problem problem) {
         // Where it failed the next heartbeat tries again.
         remembering = false;
         if (problem == null) {
             rememberedEpoch = epoch;
             loop.remembered(epoch);
         } else if (!problem.equals(epochProblem)) {
-            LOG.error(problem);
+            LOG.error("{}", problem);
         }
         epochProblem = problem;
     }
@@ -270,7 +274,7 @@ public final class AgentNode implements AutoCloseable {
     }
 
     private Sighting withLinkProblems(Sighting sighting) {
-        List<String> problems = new ArrayList<>(sighting.problems());
+        List<Problem> problems = new ArrayList<>(sighting.problems());
         if (epochProblem != null) {
             problems.add(epochProblem);
         }
@@ -281,10 +285,15 @@ public final class AgentNode implements AutoCloseable {
         for (LinkClient master : masters) {
             String failure = master.failure();
             if (!master.connected() && failure != null) {
-                problems.add("master " + master.remote() + " can't be reached: " + failure);
+                problems.add(Problem.warning(
+                        ProblemCode.MASTER_LINK_DOWN,
+                        "The agent cannot reach a master: " + failure + ".",
+                        "Start the master at " + master.remote() + ", and check the network path to it."));
             }
         }
-        return problems.size() == sighting.problems().size() ? sighting : sighting.withProblems(problems);
+        return problems.size() == sighting.problems().size()
+                ? sighting
+                : sighting.withProblems(sighting.speaker().attribute(problems));
     }
 
     /** The limits of the agent's port for peers, with its refusals. */

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -19,7 +20,10 @@ import org.haarbiter.link.LinkTrial;
 import org.haarbiter.link.Tls;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,11 +35,16 @@ final class HostCheck {
     /** The name of this check on the command line. */
     static final String COMMAND = "check";
 
+    /** The exit codes for a warning and for a critical problem; the same as those of {@code hactl check}. */
+    private static final int EXIT_WARNING = 8;
+
+    private static final int EXIT_CRITICAL = 9;
+
     private static final int CONNECT_LIMIT_MILLIS = 2_000;
     private static final long LEAST_FREE_BYTES = 64L << 20;
     private static final Duration LOOK = Duration.ofSeconds(2);
 
-    /** The most probes of the server. An engine checks settings and privileges in the background, once it is connected. */
+    /** The number of probes of the server. An engine checks settings and privileges in the background, once it is connected. */
     private static final int LOOKS = 12;
 
     private static final long BETWEEN_LOOKS_NANOS = 250_000_000;
@@ -43,23 +52,41 @@ final class HostCheck {
     /**
      * The result for one thing that was checked.
      *
-     * @param missing the defects, each with its remedy; empty if all is well
+     * @param problems empty if the check passed
      */
-    record Finding(String what, List<String> missing) {
+    record Finding(String what, List<Problem> problems) {
         /** Copies the list. */
         Finding {
-            missing = List.copyOf(missing);
+            problems = List.copyOf(problems);
         }
 
-        /** The finding as text for operators, with a line for each thing that is missing. */
-        String words() {
-            StringBuilder text = new StringBuilder((missing.isEmpty() ? "ok    " : "NOT   ") + what);
-            missing.forEach(sentence -> text.append("\n      ! ").append(sentence));
-            return text.toString();
+        /** One line that says whether the check passed. Informational problems do not fail it. */
+        String summary() {
+            return (exitCode(problems) == 0 ? "ok    " : "NOT   ") + what;
         }
     }
 
     private HostCheck() {}
+
+    /** One line for each problem, worst first. */
+    static List<String> report(List<Problem> problems) {
+        return problems.stream()
+                .sorted(Problem.WORST_FIRST)
+                .map(problem -> String.format("%-8s  %s", problem.severity(), problem))
+                .toList();
+    }
+
+    /** The exit code for the worst of these problems; 0 if all are informational. */
+    static int exitCode(List<Problem> problems) {
+        return switch (problems.stream()
+                .map(Problem::severity)
+                .max(Comparator.naturalOrder())
+                .orElse(Severity.INFO)) {
+            case INFO -> 0;
+            case WARNING -> EXIT_WARNING;
+            case CRITICAL -> EXIT_CRITICAL;
+        };
+    }
 
     /**
      * Runs all checks.
@@ -87,13 +114,16 @@ final class HostCheck {
         findings.add(port("health", settings.health()));
         Tls tls = null;
         if (settings.tls() != null) {
-            List<String> missing = new ArrayList<>();
+            List<Problem> problems = new ArrayList<>();
             try {
                 tls = Tls.load(settings.tls());
             } catch (SettingsException e) {
-                missing.add(String.valueOf(e.getMessage()));
+                problems.add(Problem.critical(
+                        ProblemCode.TLS_FILES_UNUSABLE,
+                        "The TLS files cannot be loaded: " + e.getMessage() + ".",
+                        "Fix the files that the tls section names."));
             }
-            findings.add(new Finding("certificates", missing));
+            findings.add(new Finding("certificates", problems));
         }
         for (Endpoint master : settings.masters()) {
             findings.add(master(master, tls, settings.identity()));
@@ -140,46 +170,59 @@ final class HostCheck {
     /** Checks what the server itself lacks; the last probe counts. */
     static Finding server(Engine engine) {
         Observation seen = engine.observe(LOOK);
-        for (int i = 1; i < LOOKS && (seen.problems().isEmpty() || seen.state() != ServerState.RUNNING); i++) {
+        // Do not stop at the first problem: the slower checks may find more.
+        for (int i = 1; i < LOOKS; i++) {
             LockSupport.parkNanos(BETWEEN_LOOKS_NANOS);
             seen = engine.observe(LOOK);
         }
-        List<String> missing = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         if (seen.state() != ServerState.RUNNING) {
-            missing.add("it is " + seen.state().name().toLowerCase(Locale.ROOT)
-                    + (seen.detail().isEmpty() ? "" : ": " + seen.detail()) + " (start it, or mend what this says)");
+            problems.add(Problem.critical(
+                    ProblemCode.SERVER_NOT_READY,
+                    "The server's state is " + seen.state().name().toLowerCase(Locale.ROOT)
+                            + (seen.detail().isEmpty() ? "" : ": " + seen.detail()) + ".",
+                    "Start the server, or fix the cause."));
         }
-        missing.addAll(seen.fitness().obstacles());
-        missing.addAll(seen.problems());
+        problems.addAll(seen.fitness().obstacles());
+        problems.addAll(seen.problems());
         return new Finding(
                 "server" + (seen.version().isEmpty() ? "" : ", version " + seen.version())
                         + ", its settings and the agent's account",
-                missing);
+                problems);
     }
 
     private static Finding stateDirectory(Path directory) {
-        List<String> missing = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         try {
             Path there = directory.toAbsolutePath();
             while (there != null && !Files.exists(there)) {
                 there = there.getParent();
             }
             if (there == null || !Files.isDirectory(there) || !Files.isWritable(there)) {
-                missing.add(there + " can't be written to (must belong to the agent's user)");
+                problems.add(Problem.critical(
+                        ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
+                        "The agent cannot write to " + there + ".",
+                        "Make the agent's user the owner of " + directory + "."));
             } else if (Files.getFileStore(there).getUsableSpace() < LEAST_FREE_BYTES) {
-                missing.add("its disk has less than " + (LEAST_FREE_BYTES >> 20) + " MB left (free space)");
+                problems.add(Problem.warning(
+                        ProblemCode.DISK_FULL,
+                        "The disk of " + directory + " has less than " + (LEAST_FREE_BYTES >> 20) + " MB free.",
+                        "Free space on that disk."));
             }
         } catch (IOException e) {
-            missing.add("it can't be looked at: " + e);
+            problems.add(Problem.critical(
+                    ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
+                    "The agent cannot examine " + directory + ": " + e + ".",
+                    "Check the directory's permissions and its disk."));
         }
-        return new Finding("state-directory " + directory, missing);
+        return new Finding("state-directory " + directory, problems);
     }
 
     private static Finding port(String name, @Nullable Endpoint address) {
         if (address == null) {
             return new Finding(name + ": not wanted", List.of());
         }
-        List<String> missing = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         boolean taken = false;
         try (ServerSocket socket = new ServerSocket()) {
             socket.bind(new InetSocketAddress(address.host(), address.port()));
@@ -187,17 +230,21 @@ final class HostCheck {
             // By a running agent, most likely: then it listens.
             taken = listens(address);
             if (!taken) {
-                missing.add("can't listen there: " + e.getMessage()
-                        + " (is it an address of this host, and the port free?)");
+                problems.add(Problem.critical(
+                        ProblemCode.PORT_UNAVAILABLE,
+                        "The agent cannot listen on " + address + " (" + name + "): " + e.getMessage() + ".",
+                        "Use an address of this host and a free port."));
             }
         }
-        return new Finding(name + " at " + address + (taken ? ", where somebody listens already" : ""), missing);
+        return new Finding(name + " at " + address + (taken ? ", where somebody listens already" : ""), problems);
     }
 
     private static Finding master(Endpoint master, @Nullable Tls tls, Identity identity) {
-        String problem = !listens(master)
-                ? "no connection within " + CONNECT_LIMIT_MILLIS
-                        + " ms (is ha-master running there, and the port open in every firewall between?)"
+        Problem problem = !listens(master)
+                ? Problem.warning(
+                        ProblemCode.MASTER_LINK_DOWN,
+                        "Master " + master + " did not accept a connection within " + CONNECT_LIMIT_MILLIS + " ms.",
+                        "Start ha-master there, and open the port in every firewall in between.")
                 : LinkTrial.problem(master, tls, identity.group(), identity.member(), CONNECT_LIMIT_MILLIS);
         return new Finding("master " + master, problem == null ? List.of() : List.of(problem));
     }

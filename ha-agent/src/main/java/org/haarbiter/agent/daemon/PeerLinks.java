@@ -28,6 +28,8 @@ import org.haarbiter.words.Peer;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerList;
 import org.haarbiter.words.PeerRequest;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -140,13 +142,17 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         LinkClient.sendToAll(peers.values(), request);
     }
 
-    /** The link failures that would fence this primary if the masters were lost now, as sentences. */
-    List<String> problems() {
-        List<String> problems = new ArrayList<>();
+    /** The link failures that would fence this primary if the masters were lost now. */
+    List<Problem> problems() {
+        List<Problem> problems = new ArrayList<>();
         peers.forEach((member, link) -> {
             String failure = link.failure();
             if (!link.connected() && failure != null) {
-                problems.add(failure + "; if all masters were lost now, this primary would be fenced");
+                problems.add(Problem.warning(
+                        ProblemCode.PEER_LINK_DOWN,
+                        "The agent cannot reach a peer: " + failure
+                                + ". If all masters were lost now, this primary would be fenced.",
+                        "Start the agent of " + member + ", and check the network path to it."));
             }
         });
         return problems;

@@ -3,7 +3,8 @@ package org.haarbiter.agent.engine;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,18 +18,20 @@ public final class CertificateEnd {
     private CertificateEnd() {}
 
     /**
-     * A sentence for an operator.
+     * Checks the expiry date.
      *
      * @param end when the certificate ends; null where the server has none
-     * @param mend what to do
-     * @return null while all is well
+     * @param remedy how to renew the certificate, as a complete sentence
+     * @return null if the certificate does not expire soon
      */
-    public static @Nullable String problem(@Nullable Instant end, Instant now, String mend) {
+    public static @Nullable Problem problem(@Nullable Instant end, Instant now, String remedy) {
         if (end == null || now.plus(SOON).isBefore(end)) {
             return null;
         }
-        return Sighting.NOTE + "the server's certificate " + (now.isBefore(end) ? "ends" : "ended") + " at "
-                + end.truncatedTo(ChronoUnit.SECONDS) + ": whoever checks it and connects after that is refused: "
-                + mend;
+        return Problem.info(
+                ProblemCode.SERVER_CERTIFICATE_EXPIRING,
+                "The server's certificate " + (now.isBefore(end) ? "expires" : "expired") + " at "
+                        + end.truncatedTo(ChronoUnit.SECONDS) + ". After that, clients that verify it cannot connect.",
+                remedy);
     }
 }

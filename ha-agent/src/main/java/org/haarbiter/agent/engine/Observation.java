@@ -5,6 +5,7 @@ import java.util.List;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerFacts;
 import org.haarbiter.words.ServerState;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param acknowledgements the acknowledgements that a server's commits wait for
  * @param acknowledging true if the server, as a replica, acknowledges what it receives, or would
  * @param rebuilding true if a {@link Engine#rebuild} began and hasn't succeeded: the positions are worthless, and the server may
- *     be empty. {@code problems} then begin with a sentence about the rebuild
+ *     be empty. {@code problems} then begin with one about the rebuild
  * @param priority the priority in the server's own settings; 0 if they forbid its promotion
  * @param node the node beside this agent if the member is a cluster; null if the member is one server
  * @param fitness the reasons for or against the server's promotion, as far as the engine can tell; the agent finds out {@code
@@ -37,7 +38,7 @@ public record Observation(
         ReplicationStatus replication,
         Acknowledgements acknowledgements,
         boolean acknowledging,
-        List<String> problems,
+        List<Problem> problems,
         boolean rebuilding,
         int priority,
         @Nullable ClusterNode node,
@@ -67,7 +68,7 @@ public record Observation(
             ReplicationStatus replication,
             Acknowledgements acknowledgements,
             boolean acknowledging,
-            List<String> problems) {
+            List<Problem> problems) {
         this(
                 server,
                 replication,
@@ -185,10 +186,10 @@ public record Observation(
     /**
      * A copy that marks the server's data as incomplete.
      *
-     * @param why a sentence for an operator, which goes first among the problems
+     * @param why the state of the rebuild, which goes first among the problems
      */
-    public Observation whileRebuilding(String why) {
-        List<String> all = new ArrayList<>(problems.size() + 1);
+    public Observation whileRebuilding(Problem why) {
+        List<Problem> all = new ArrayList<>(problems.size() + 1);
         all.add(why);
         all.addAll(problems);
         return new Observation(

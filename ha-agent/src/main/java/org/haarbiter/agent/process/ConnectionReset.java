@@ -11,6 +11,8 @@ import java.util.Arrays;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -67,7 +69,7 @@ public final class ConnectionReset implements AutoCloseable {
     private @Nullable Set<Integer> outgoing;
 
     private int fd = -1;
-    private final @Nullable String unavailable;
+    private final @Nullable Problem unavailable;
 
     /**
      * Prepares the resetting of connections to one server; asks the kernel whether it can.
@@ -77,7 +79,7 @@ public final class ConnectionReset implements AutoCloseable {
     public ConnectionReset(Endpoint server) {
         this.port = server.port();
         byte[][] found = {};
-        String problem = null;
+        Problem problem = null;
         try {
             InetAddress[] all = InetAddress.getAllByName(server.host());
             found = new byte[all.length][];
@@ -85,19 +87,23 @@ public final class ConnectionReset implements AutoCloseable {
                 found[i] = mapped(all[i].getAddress());
             }
         } catch (UnknownHostException e) {
-            problem = "the host of " + server + " is unknown here: check the agent's address setting and name service";
+            problem = cannotReset(
+                    "the host of " + server + " cannot be resolved",
+                    "Check the agent's address setting and the name service.");
         }
         this.addresses = found;
-        if (problem == null) {
-            problem = tryOut();
-        }
-        this.unavailable = problem == null
-                ? null
-                : "resetting client connections when the server dies: not available: " + problem
-                        + ". Clients will notice the death later, by about 90 ms for each GB of the server's memory";
+        this.unavailable = problem == null ? tryOut() : problem;
     }
 
-    private synchronized @Nullable String tryOut() {
+    private static Problem cannotReset(String cause, String remedy) {
+        return Problem.warning(
+                ProblemCode.CONNECTION_RESET_UNAVAILABLE,
+                "The agent cannot reset client connections when the server dies: " + cause
+                        + ". Clients will notice a crash later, by about 90 ms for each GB of the server's memory.",
+                remedy);
+    }
+
+    private synchronized @Nullable Problem tryOut() {
         try {
             fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
             pollFd.setInt(0, fd);
@@ -110,19 +116,23 @@ public final class ConnectionReset implements AutoCloseable {
             LibC.send(fd, out, REQUEST, 0);
             int error = firstError();
             if (error == LibC.EPERM || error == LibC.EACCES) {
-                return "the agent lacks CAP_NET_ADMIN (systemd: AmbientCapabilities=CAP_NET_ADMIN)";
+                return cannotReset(
+                        "it lacks CAP_NET_ADMIN", "Set AmbientCapabilities=CAP_NET_ADMIN in the agent's systemd unit.");
             }
             if (error != LibC.ENOENT) {
-                return "the kernel answers errno " + error + " (needs CONFIG_INET_DIAG_DESTROY)";
+                return cannotReset(
+                        "the kernel returns errno " + error, "Use a kernel built with CONFIG_INET_DIAG_DESTROY.");
             }
             return null;
         } catch (LastErrorException e) {
-            return "the kernel's socket diagnosis can't be used: " + LibC.text(e);
+            return cannotReset(
+                    "the kernel's socket diagnostics are unavailable (" + LibC.text(e) + ")",
+                    "Allow the agent to open AF_NETLINK sockets.");
         }
     }
 
-    /** Why connections can't be reset, as a sentence for an operator; null where they can. */
-    public @Nullable String unavailable() {
+    /** Why connections can't be reset; null where they can. */
+    public @Nullable Problem unavailable() {
         return unavailable;
     }
 

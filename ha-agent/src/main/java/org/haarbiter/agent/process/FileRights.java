@@ -14,13 +14,21 @@ public final class FileRights {
     private FileRights() {}
 
     /**
-     * The reason why a process can't create files in a directory, with the remedy; null if it can.
+     * Why a process cannot create files in a directory.
+     *
+     * @param cause the directory's owner and mode, and the process's user
+     * @param fix the shell command that grants access
+     */
+    public record Denial(String cause, String fix) {}
+
+    /**
+     * The reason why a process can't create files in a directory; null if it can.
      *
      * @param pid the process's pid on this host
      * @param directory an absolute path, as the process sees it
      * @throws IOException if the agent can't see the directory, because it runs as another user
      */
-    public static @Nullable String problem(int pid, Path directory) throws IOException {
+    public static @Nullable Denial denial(int pid, Path directory) throws IOException {
         List<String> status = Files.readAllLines(Path.of("/proc/" + pid + "/status"));
         long user = ids(status, "Uid:").get(1);
         if (user == 0) {
@@ -35,9 +43,10 @@ public final class FileRights {
                 : ids(status, "Gid:").get(1) == group || ids(status, "Groups:").contains(group) ? mode >> 3 : mode;
         return (rights & WRITE_AND_ENTER) == WRITE_AND_ENTER
                 ? null
-                : "it is user " + owner + "'s, mode " + Integer.toOctalString(mode & 0777)
-                        + ", and the server runs as user " + user + ": "
-                        + (owner == user ? "chmod u+rwx " : "chown " + user + " ") + directory;
+                : new Denial(
+                        "it belongs to user " + owner + " with mode " + Integer.toOctalString(mode & 0777)
+                                + ", and the server runs as user " + user,
+                        (owner == user ? "chmod u+rwx " : "chown " + user + " ") + directory);
     }
 
     private static long attribute(Path file, String name) throws IOException {

@@ -2,6 +2,7 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.prometheus.client.Collector.MetricFamilySamples.Sample;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
@@ -35,15 +36,28 @@ class MetricsPageTest {
                 null,
                 Supervision.none())) {
             long start = System.nanoTime();
-            while (node.loop().latest() == null) {
+            // No master listens at that address, which the agent reports as a problem.
+            while (problems(node).isEmpty()) {
                 assertThat(System.nanoTime() - start).isLessThan(LIMIT_NANOS);
                 LockSupport.parkNanos(10_000_000);
             }
+            assertThat(problems(node)).singleElement().satisfies(sample -> {
+                assertThat(sample.labelValues).containsExactly("members", "a", "MASTER_LINK_DOWN", "warning");
+                assertThat(sample.value).isEqualTo(1);
+            });
             rows = Stream.of(new AgentMetrics(node), new RefusalsCollector(() -> List.of(node.limits())))
                     .flatMap(collector -> collector.collect().stream())
                     .map(family -> MetricsPage.row(family.name, family.type, family.help, family))
                     .toList();
         }
         MetricsPage.check("## Agent", rows);
+    }
+
+    private static List<Sample> problems(AgentNode node) {
+        return new AgentMetrics(node)
+                .collect().stream()
+                        .filter(family -> family.name.equals("ha_agent_problems"))
+                        .flatMap(family -> family.samples.stream())
+                        .toList();
     }
 }

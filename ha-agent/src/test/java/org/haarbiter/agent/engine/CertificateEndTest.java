@@ -3,6 +3,9 @@ package org.haarbiter.agent.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Instant;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.junit.jupiter.api.Test;
 
 class CertificateEndTest {
@@ -14,10 +17,13 @@ class CertificateEndTest {
         assertThat(CertificateEnd.problem(Instant.parse("2027-01-06T12:00:01Z"), NOW, "renew it"))
                 .isNull();
         assertThat(CertificateEnd.problem(Instant.parse("2027-01-06T11:00:00Z"), NOW, "renew it"))
-                .isEqualTo(
-                        "note: the server's certificate ends at 2027-01-06T11:00:00Z: whoever checks it and connects after"
-                                + " that is refused: renew it");
+                .returns(ProblemCode.SERVER_CERTIFICATE_EXPIRING, Problem::code)
+                .returns(Severity.INFO, Problem::severity)
+                .returns("renew it", Problem::remedy)
+                .asString()
+                .contains("expires at 2027-01-06T11:00:00Z");
         assertThat(CertificateEnd.problem(Instant.parse("2026-12-23T11:59:59Z"), NOW, "renew it"))
-                .startsWith("note: the server's certificate ended at ");
+                .asString()
+                .contains("expired at 2026-12-23T11:59:59Z");
     }
 }

@@ -24,10 +24,12 @@ class FileRightsTest {
                 Thread.onSpinWait();
             }
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
-            assertThat(FileRights.problem(pid, directory))
-                    .isEqualTo("it is user 0's, mode 755, and the server runs as user 65534: chown 65534 " + directory);
+            assertThat(FileRights.denial(pid, directory))
+                    .isEqualTo(new FileRights.Denial(
+                            "it belongs to user 0 with mode 755, and the server runs as user 65534",
+                            "chown 65534 " + directory));
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwxrwx"));
-            assertThat(FileRights.problem(pid, directory)).isNull();
+            assertThat(FileRights.denial(pid, directory)).isNull();
         } finally {
             server.destroy();
         }

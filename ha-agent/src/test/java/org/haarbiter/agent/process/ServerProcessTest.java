@@ -22,6 +22,8 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.process.Niceness;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -276,7 +278,10 @@ class ServerProcessTest {
     @Test
     void anUnknownHostMakesResettingUnavailableWithASentence() {
         try (ConnectionReset reset = new ConnectionReset(new Endpoint("no-such-host.invalid", 3306))) {
-            assertThat(reset.unavailable()).contains("not available", "no-such-host.invalid");
+            assertThat(reset.unavailable())
+                    .returns(ProblemCode.CONNECTION_RESET_UNAVAILABLE, Problem::code)
+                    .asString()
+                    .contains("no-such-host.invalid");
             assertThat(reset.reset(() -> true)).isEqualTo(-1);
         }
     }

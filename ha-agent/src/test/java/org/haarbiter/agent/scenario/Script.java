@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentLimits;
 import org.haarbiter.agent.core.Identity;
@@ -22,6 +23,7 @@ import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerList;
 import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
@@ -252,7 +254,10 @@ final class Script {
                 + (s.peering().promised() ? ", keeps a promise" : "")
                 + (s.peering().askedMillis() < 0 ? "" : ", asked " + s.peering().askedMillis() + " ms ago")
                 + (s.rebuilding() ? ", its data isn't whole" : "")
-                + (s.problems().isEmpty() ? "" : ", problems: " + String.join("; ", s.problems())));
+                + (s.problems().isEmpty()
+                        ? ""
+                        : ", problems: "
+                                + s.problems().stream().map(Problem::toString).collect(Collectors.joining("; "))));
     }
 
     private void answer(Line line, AgentCore mind) {

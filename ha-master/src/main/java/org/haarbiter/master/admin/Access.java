@@ -10,6 +10,7 @@ import org.haarbiter.http.HostHeader;
 import org.haarbiter.link.CertificateNames;
 import org.haarbiter.link.PeerRules;
 import org.haarbiter.master.admin.AdminException.Kind;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /** The access rules of the admin port: they give each caller a role. Thread-safe. */
@@ -118,9 +119,9 @@ public final class Access {
         return openMetrics;
     }
 
-    /** The problem with the token file; empty while there is none. */
-    public String problem() {
-        return tokens == null ? "" : tokens.problem();
+    /** The problem with the token file; null while there is none. */
+    public @Nullable Problem problem() {
+        return tokens == null ? null : tokens.problem();
     }
 
     /**

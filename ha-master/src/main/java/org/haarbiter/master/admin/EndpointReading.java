@@ -9,10 +9,14 @@ import org.haarbiter.admin.EndpointGroupView;
 import org.haarbiter.admin.EndpointsChange;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.hearing.EndpointReport;
+import org.haarbiter.master.core.rules.Advice;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointShares;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 
 /** Describes a group of endpoints for operators. Must be used on the arbiter's thread. */
@@ -91,44 +95,58 @@ final class EndpointReading {
                 endpoints);
     }
 
-    /** The group's problems, as sentences. */
-    List<String> problems() {
-        List<String> problems = new ArrayList<>();
-        for (Map.Entry<String, CheckedEndpoint> each : group.endpoints().entrySet()) {
-            String problem = problem(each.getKey(), each.getValue());
-            if (!problem.isEmpty()) {
+    /** The group's problems, worst first. Their subject is the group. */
+    List<Problem> problems() {
+        List<Problem> problems = new ArrayList<>();
+        group.endpoints().forEach((name, each) -> {
+            Problem problem = problem(name, each);
+            if (problem != null) {
                 problems.add(problem);
             }
-        }
+        });
         problems.addAll(shares.limits());
         if (arbiter.leading()) {
             problems.addAll(checkersProblems());
         }
         if (arbiter.state().fleetPause() != null) {
-            problems.add("the fleet is paused: nobody is taken out or brought back by the checks");
+            problems.add(Advice.run("To end the pause", "resume --fleet")
+                    .problem(
+                            ProblemCode.FAILOVER_PAUSED,
+                            Severity.CRITICAL,
+                            "The fleet is paused, so health checks neither remove nor restore endpoints."));
         }
-        return problems;
+        problems.replaceAll(problem -> problem.about(group.name()));
+        return Views.worstFirst(problems);
     }
 
-    private String problem(String name, CheckedEndpoint each) {
+    private @Nullable Problem problem(String name, CheckedEndpoint each) {
         String at = name + " (" + each.address() + ")";
         if (each.state().health() == CheckedEndpoint.Health.UNHEALTHY) {
-            String to = !each.state().served()
-                    ? ""
-                    : each.state().byHand() == null
-                            ? ", and clients are sent to it all the same, since there are fewer than "
-                                    + Math.max(1, group.minHealthy()) + " healthy ones"
-                            : ", and clients are sent to it all the same, since it is held in";
-            return at + " is unhealthy" + to + ": " + each.state().why();
+            String unhealthy =
+                    Problem.sentence(at + " is unhealthy: " + each.state().why());
+            String remedy = "Fix the endpoint. It returns automatically once its checks pass.";
+            if (!each.state().served()) {
+                return Problem.warning(ProblemCode.ENDPOINT_UNHEALTHY, unhealthy, remedy);
+            }
+            String because = each.state().byHand() == null
+                    ? "there are fewer than " + Math.max(1, group.minHealthy()) + " healthy endpoints."
+                    : "it is held in.";
+            return Problem.critical(
+                    ProblemCode.ENDPOINT_UNHEALTHY,
+                    unhealthy + " Clients are still sent to it, because " + because,
+                    remedy);
         }
         return each.state().health() == CheckedEndpoint.Health.UNCHECKED
-                ? at + " hasn't been judged yet: most masters must have looked at it"
-                : "";
+                ? Problem.warning(
+                        ProblemCode.ENDPOINT_UNCHECKED,
+                        at + " has not been checked by a majority of the masters yet.",
+                        "")
+                : null;
     }
 
     /** The problems with the checking masters: too few of them report for a judgement, or they disagree. */
-    private List<String> checkersProblems() {
-        List<String> problems = new ArrayList<>();
+    private List<Problem> checkersProblems() {
+        List<Problem> problems = new ArrayList<>();
         TreeMap<String, Integer> silent = new TreeMap<>();
         int masters = 0;
         for (String name : group.endpoints().keySet()) {
@@ -146,14 +164,20 @@ final class EndpointReading {
                 }
             });
             if (!healthy.isEmpty() && !unhealthy.isEmpty()) {
-                problems.add("masters don't agree about " + name + ": " + String.join(", ", healthy)
-                        + " can use it, and " + String.join("; ", unhealthy) + " (look at the network between them)");
+                problems.add(Problem.warning(
+                        ProblemCode.ENDPOINT_CHECKS_DISAGREE,
+                        Problem.sentence("The masters disagree about " + name + ": " + String.join(", ", healthy)
+                                + " can use it, and " + String.join("; ", unhealthy)),
+                        "Check the network between the masters and the endpoint."));
             }
         }
         silent.values().removeIf(count -> count < group.endpoints().size());
         if (masters - silent.size() < masters / 2 + 1) {
-            problems.add("too few masters say what they find, so nothing is judged: nothing from "
-                    + String.join(", ", silent.keySet()) + " of " + masters + " (hactl status tells how they are)");
+            problems.add(Problem.warning(
+                    ProblemCode.ENDPOINT_UNCHECKED,
+                    "Too few of the " + masters + " masters report check results, so endpoint health is not updated."
+                            + " No results come from " + String.join(", ", silent.keySet()) + ".",
+                    "Check these masters with 'hactl master list'."));
         }
         return problems;
     }

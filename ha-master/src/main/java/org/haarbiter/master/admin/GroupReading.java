@@ -27,6 +27,7 @@ import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.hearing.WhenArbiterLost;
+import org.haarbiter.master.core.rules.Advice;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Rule;
@@ -44,10 +45,12 @@ import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
-import org.haarbiter.words.OneLine;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Release;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.Severity;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -80,11 +83,8 @@ final class GroupReading {
     private final NamesView names;
     private final List<MemberView> members = new ArrayList<>();
 
-    /** The grave problems: a client can't write, or writes where nobody should. */
-    private final List<String> grave = new ArrayList<>();
-
-    /** The serious problems: the next failure would do more harm than it should. */
-    private final List<String> serious = new ArrayList<>();
+    /** The problems of the group and its members, worst first once the constructor has ended. */
+    private final List<Problem> problems = new ArrayList<>();
 
     private final GroupState state;
 
@@ -98,8 +98,7 @@ final class GroupReading {
         this.heard = view.heard();
         this.explanations = arbiter.why(name, nowNanos, wallMillis);
         this.names = names();
-        List<String> ofMembers = new ArrayList<>();
-        List<String> expected = new ArrayList<>();
+        findGroupProblems();
         TreeSet<String> memberNames = new TreeSet<>(heard.keySet());
         memberNames.addAll(view.said().speechless().keySet());
         if (group != null) {
@@ -111,23 +110,30 @@ final class GroupReading {
             Pause downtime =
                     group == null ? null : group.maintenance().downtimes().get(member);
             if (downtime == null) {
-                read.problems().forEach(problem -> ofMembers.add(member + ": " + problem));
+                problems.addAll(read.problems());
             } else {
-                expected.add("expected: " + member + " is under maintenance by " + downtime.by() + Views.until(downtime)
-                        + ": " + downtime.reason()
-                        + (read.problems().isEmpty() ? "" : "; " + String.join("; ", read.problems()))
-                        + " (hactl downtime " + name + " " + member + " --end --reason ... ends it)");
+                String message = "The member is under maintenance by " + downtime.by() + Views.until(downtime) + ": "
+                        + downtime.reason();
+                problems.add(Advice.run("To end the downtime", "downtime " + name + " " + member + " --end")
+                        .problem(ProblemCode.MEMBER_IN_DOWNTIME, Severity.INFO, Problem.sentence(message))
+                        .about(member));
+                // They are expected, so they neither degrade the group nor raise an alert.
+                read.problems().forEach(problem -> problems.add(problem.withSeverity(Severity.INFO)));
             }
         }
-        findGroupProblems();
-        this.state = state(ofMembers.stream().anyMatch(problem -> !problem.contains(": " + Sighting.NOTE)));
-        serious.addAll(ofMembers);
-        serious.addAll(expected);
+        // The state is decided before the pause and the cooldown are added: they delay a failover of a group that is
+        // healthy.
+        this.state = state(problems.stream().anyMatch(problem -> problem.severity() != Severity.INFO));
         Pause pause = pause();
         if (pause != null) {
-            serious.add("paused by " + pause.by() + Views.until(pause) + ": " + pause.reason() + " (hactl resume "
-                    + whatIsPaused() + " --reason ... ends it)");
+            problems.add(Views.paused("Automatic failover", pause, whatIsPaused()));
         }
+        Problem cooldown = group == null ? null : Readiness.cooldown(view);
+        if (cooldown != null) {
+            problems.add(cooldown);
+        }
+        problems.replaceAll(problem -> problem.subject().isEmpty() ? problem.about(name) : problem);
+        problems.sort(Problem.WORST_FIRST);
     }
 
     /** The scope of the pause, as the command that ends the pause names it. */
@@ -163,9 +169,7 @@ final class GroupReading {
                                 .toList()),
                 names.state(),
                 texts(view.awaited()),
-                problems().stream()
-                        .map(problem -> OneLine.of(problem, name.length() + 2))
-                        .toList(),
+                problems,
                 scheduled(),
                 group == null
                         ? new GroupSummary.Terms(0, "", "", pause() != null)
@@ -236,7 +240,7 @@ final class GroupReading {
                         scheduled()),
                 members,
                 names,
-                problems(),
+                problems,
                 readiness == null ? null : view(readiness));
     }
 
@@ -279,7 +283,7 @@ final class GroupReading {
         for (Explanation e : explanations) {
             rules.add(new WhyView.RuleView(e.rule().name(), e.rule().sentence(), e.outcome(), e.sentence()));
         }
-        return new WhyView(name, state.word(), summarySentence(), protections(), figures(), problems(), null, rules);
+        return new WhyView(name, state.word(), summarySentence(), protections(), figures(), problems, null, rules);
     }
 
     /** Each member's progress in applying the stream, and its counters. Only for groups whose members are fed by a stream. */
@@ -305,12 +309,6 @@ final class GroupReading {
             }
         });
         return sentences;
-    }
-
-    private List<String> problems() {
-        List<String> all = new ArrayList<>(grave);
-        all.addAll(serious);
-        return all;
     }
 
     private String engine() {
@@ -356,7 +354,7 @@ final class GroupReading {
 
     // The whole group
 
-    private GroupState state(boolean membersHaveProblems) {
+    private GroupState state(boolean degraded) {
         if (group == null) {
             return GroupState.NOT_ADOPTED;
         }
@@ -368,7 +366,7 @@ final class GroupReading {
         if (!open || commitsWait()) {
             return GroupState.DOWN;
         }
-        if (membersHaveProblems || !grave.isEmpty() || !serious.isEmpty()) {
+        if (degraded) {
             return GroupState.DEGRADED;
         }
         return pause() != null ? GroupState.PAUSED : GroupState.OK;
@@ -385,65 +383,108 @@ final class GroupReading {
     }
 
     private void findGroupProblems() {
-        serious.addAll(facts.groupProblems().apply(name));
+        problems.addAll(facts.groupProblems().apply(name));
         Explanation ending = ending();
+        Explanation blocking = ending != null && ending.outcome().equals("holds") ? ending : null;
         if (group == null) {
-            if (ending != null && ending.outcome().equals("holds")) {
-                grave.add(ending.sentence());
+            if (blocking != null) {
+                problems.add(blocked(ProblemCode.GROUP_NOT_ADOPTED, "Automatic failover is off: ", blocking));
             }
             return;
         }
-        boolean steady = group.phase() instanceof Phase.Steady;
-        if (steady) {
-            if (ending != null && ending.outcome().equals("holds") && ending.rule() != Rule.PAUSED) {
-                grave.add("no automatic switch: " + ending.sentence());
-            }
-            if (!primaryIsOpen() && pause() != null) {
-                grave.add("nothing automatic happens because of the pause (hactl promote " + name
-                        + " MEMBER --reason ... still works)");
-            }
-            if (names.state().equals("pending")) {
-                serious.add("promoted, DNS pending: the names don't show epoch " + group.epoch() + " everywhere"
-                        + (names.detail().isEmpty() ? "" : ": " + names.detail()));
-            }
-            findMissingProtection(group);
-        } else {
-            String detail = phaseDetail();
-            grave.add("switch to epoch " + group.epoch() + " under way for "
+        if (!(group.phase() instanceof Phase.Steady)) {
+            Explanation awaited = awaited();
+            String message = "The switch to epoch " + group.epoch() + " has been under way for "
                     + seconds(view.nowNanos() - view.remembered().phaseSinceNanos())
-                    + (detail.isEmpty() ? "" : ": " + detail));
+                    + (awaited == null || awaited.reason().isEmpty() ? "" : ": " + awaited.reason());
+            Advice advice = awaited == null ? Advice.NONE : awaited.advice();
+            problems.add(advice.problem(
+                    ProblemCode.SWITCH_IN_PROGRESS,
+                    primaryIsOpen() ? Severity.WARNING : Severity.CRITICAL,
+                    Problem.sentence(message)));
+            return;
         }
+        if (blocking != null && blocking.rule() != Rule.PAUSED) {
+            problems.add(blocked(ProblemCode.FAILOVER_BLOCKED, "Automatic failover is blocked: ", blocking));
+        }
+        if (!primaryIsOpen() && pause() != null) {
+            problems.add(Advice.run("To end the pause", "resume " + whatIsPaused())
+                    .after("Promote a replica with 'hactl promote " + name + " MEMBER --reason ...'.")
+                    .problem(
+                            ProblemCode.FAILOVER_BLOCKED,
+                            Severity.CRITICAL,
+                            group.primary()
+                                    + " is not known to be writable, and the pause blocks automatic failover."));
+        }
+        if (names.state().equals("pending")) {
+            problems.add(Problem.warning(
+                    ProblemCode.DNS_PENDING,
+                    Problem.sentence("Not every DNS server serves the records of epoch " + group.epoch() + " yet"
+                            + (names.detail().isEmpty() ? "" : ": " + names.detail())),
+                    "If this persists, find the server with 'hactl dns " + name + "' and fix it."));
+        }
+        findMissingProtection(group);
+        findFailoverObstacles(group);
+    }
+
+    /** The problem of a rule that blocks; its message is {@code start} followed by the rule's reason. */
+    private static Problem blocked(ProblemCode code, String start, Explanation blocking) {
+        return blocking.advice().problem(code, Severity.CRITICAL, Problem.sentence(start + blocking.reason()));
     }
 
     private void findMissingProtection(Group adopted) {
         String primary = adopted.primary();
         Heard open = heard.get(primary);
-        String waits = open == null || !primaryIsOpen() ? null : whatWaits(adopted, open.sighting());
+        Problem waits = open == null || !primaryIsOpen() ? null : whatWaits(adopted, open.sighting());
         if (waits != null) {
-            grave.add(waits);
+            problems.add(waits);
         } else if (adopted.durability() == Durability.LOSSLESS
+                // A group without any is an obstacle of the readiness.
+                && adopted.acknowledgers() > 0
                 && adopted.acknowledgers() < adopted.acknowledgersWanted()) {
-            serious.add(
-                    adopted.acknowledgers() == 0
-                            ? "commits of " + primary + " aren't known to wait for acknowledgements, so a failure isn't"
-                                    + " followed by an automatic switch (check that semi-synchronous replication is"
-                                    + " installed and that replicas are attached)"
-                            : "commits of " + primary + " wait for " + adopted.acknowledgers() + " acknowledgement(s), "
-                                    + adopted.acknowledgersWanted()
-                                    + " are wanted (check the replicas' semi-synchronous"
-                                    + " replication)");
+            problems.add(Problem.warning(
+                    ProblemCode.TOO_FEW_REQUIRED_ACKS,
+                    "Commits of " + primary + " wait for " + adopted.acknowledgers() + " acknowledgement(s) instead of "
+                            + adopted.acknowledgersWanted() + ".",
+                    "Check semi-sync replication on the replicas."));
         }
         int strangers = open == null ? 0 : strangers(adopted, open);
         if (strangers > 0) {
-            serious.add(strangers + " more replica(s) are attached to " + primary
-                    + " than this group has: min-replicas-to-write and WAIT count them, and they can't take over (start"
-                    + " ha-agent beside each, or end its replication: REPLICAOF NO ONE; INFO replication on " + primary
-                    + " names all)");
+            problems.add(Problem.warning(
+                    ProblemCode.UNMANAGED_REPLICAS,
+                    strangers + " replica(s) of " + primary + " are not members of the group."
+                            + " min-replicas-to-write and WAIT count them, but they cannot take over.",
+                    "Find them with INFO replication on " + primary
+                            + ". Start ha-agent beside each, or run there: REPLICAOF NO ONE"));
         }
-        String missing = readiness == null ? null : readiness.missing();
-        // Of commits that aren't known to wait it has been said.
-        if (missing != null && !(adopted.losslessByAcknowledgements() && adopted.acknowledgers() == 0)) {
-            serious.add("a failure of " + primary + " wouldn't be followed by an automatic switch: " + missing);
+    }
+
+    /** Adds all obstacles of the readiness. Without a candidate it also adds the blockers that a replica's own problems omit. */
+    private void findFailoverObstacles(Group adopted) {
+        if (readiness == null) {
+            return;
+        }
+        problems.addAll(readiness.obstacles());
+        if (!readiness.candidates().isEmpty()) {
+            return;
+        }
+        for (Member replica : reachableFollowers()) {
+            if (!Suitability.allowedBySettings(view, replica)) {
+                problems.add(Problem.warning(
+                                ProblemCode.PROMOTION_DISABLED,
+                                "The settings of the member forbid its promotion.",
+                                "Set 'electable' in its agent's settings, or a replica-priority above 0 on Redis.")
+                        .about(replica.name()));
+            }
+            Heard last = heard.get(replica.name());
+            String beyond = last == null || adopted.durability() != Durability.BOUNDED ? null : view.beyondBound(last);
+            if (beyond != null) {
+                problems.add(Problem.warning(
+                                ProblemCode.REPLICATION_LAG_HIGH,
+                                "The replica is not within the group's lag limits: " + beyond + ".",
+                                "Let the replica catch up, or raise the limits with 'hactl group set'.")
+                        .about(replica.name()));
+            }
         }
     }
 
@@ -465,16 +506,22 @@ final class GroupReading {
         return open.sighting().acknowledgers() - known.size();
     }
 
-    private @Nullable String whatWaits(Group adopted, Sighting s) {
+    private @Nullable Problem whatWaits(Group adopted, Sighting s) {
         boolean tooFew = s.acknowledgers() < adopted.acknowledgers();
         if (adopted.acknowledgers() == 0 || !(tooFew || commitsWait())) {
             return null;
         }
-        return "writes of " + s.member() + " wait: " + adopted.acknowledgers() + " replica(s) must acknowledge each, "
-                + Math.max(0, s.acknowledgers()) + " are attached"
-                + (s.waitingMillis() > 0 ? ", and one has waited " + s.waitingMillis() + " ms" : "")
-                + " (bring one up, or, with less safety: hactl group set " + name
-                + " --on-no-acknowledger degrade --reason ...)";
+        return Advice.run("To allow writes without one", "group set " + name + " --on-no-acknowledger degrade")
+                .after("Bring a replica up.")
+                .problem(
+                        ProblemCode.WRITES_WAITING_FOR_ACKS,
+                        Severity.CRITICAL,
+                        "Writes of " + s.member() + " are blocked: " + adopted.acknowledgers()
+                                + " replica(s) must acknowledge each, " + Math.max(0, s.acknowledgers())
+                                + " are attached"
+                                + (s.waitingMillis() > 0
+                                        ? ", and one write has waited " + s.waitingMillis() + " ms."
+                                        : "."));
     }
 
     /** The rule that acts or holds; null where all pass. */
@@ -504,21 +551,23 @@ final class GroupReading {
     }
 
     private String phaseDetail() {
+        Explanation awaited = awaited();
+        return awaited == null ? "" : awaited.sentence();
+    }
+
+    /** The verdict that says what the current switch waits for; null if there is no switch. */
+    private @Nullable Explanation awaited() {
         if (group == null || group.phase() instanceof Phase.Steady) {
-            return "";
+            return null;
         }
         Explanation ending = ending();
         if (ending != null && ending.rule() != Rule.ABANDON) {
-            return ending.sentence();
+            return ending;
         }
         Rule asked = group.phase() instanceof Phase.Draining
                 ? Rule.CHOOSE_DRAINED
                 : group.phase() instanceof Phase.Drilling ? Rule.DRILL : Rule.COMPLETE;
-        return explanations.stream()
-                .filter(e -> e.rule() == asked)
-                .map(Explanation::sentence)
-                .findFirst()
-                .orElse("");
+        return explanations.stream().filter(e -> e.rule() == asked).findFirst().orElse(null);
     }
 
     /** Describes the guarantees of a server that acknowledges writes without waiting for replicas. */
@@ -566,13 +615,6 @@ final class GroupReading {
         }
         if (group.positionKind().refusesWithoutReplicas()) {
             sentences.add(asynchronous(group));
-        }
-        long blocked = view.blockedMillis();
-        if (blocked > 0) {
-            sentences.add("not again yet: the group has failed over ("
-                    + group.history().streak().failovers() + " in a row); were "
-                    + primary + " lost now, the next failover would wait " + seconds(blocked * 1_000_000)
-                    + " (hactl ack " + name + " --reason ... ends the wait)");
         }
         String missing = readiness == null ? "" : readiness.missing();
         sentences.add(
@@ -760,15 +802,34 @@ final class GroupReading {
     }
 
     /** Describes a member's silence. In a cluster, other nodes may still be heard while the node that spoke for it is silent. */
-    private String unheardFor(String member, String duration) {
+    private Problem unheardFor(String member, String duration) {
         List<String> nodes = arbiter.nodesOf(name, member, view.nowNanos());
         return nodes.isEmpty()
-                ? "nothing heard of its agent for " + duration
-                        + " (is ha-agent running there, and can it reach the masters? Its log says why not)"
-                : "nobody has spoken for the cluster for " + duration
-                        + ": it has elected no node, or the agent beside the elected one can't reach the masters (a cluster"
-                        + " without an elected node counts as hung once it has lasted election-millis of its agents); of its nodes "
-                        + String.join("; ", nodes);
+                ? agentUnreachable("for " + duration)
+                : Problem.warning(
+                        ProblemCode.NO_ELECTED_NODE,
+                        Problem.sentence("No elected node has reported for " + duration
+                                + ": the cluster has none, or its agent cannot reach the masters. Of the nodes, "
+                                + String.join("; ", nodes)),
+                        "Start the missing nodes, or the agent beside the elected node.");
+    }
+
+    private static Problem agentUnreachable(String since) {
+        return Problem.warning(
+                ProblemCode.AGENT_UNREACHABLE,
+                "No heartbeat has arrived from the agent " + since + ".",
+                "Check that ha-agent is running, and that its log shows no errors connecting to the masters.");
+    }
+
+    /** The problem of a member that is not known to be running. It is critical on the primary. */
+    private static Problem notRunning(Problem problem, String role) {
+        return role.equals("primary") ? problem.withSeverity(Severity.CRITICAL) : problem;
+    }
+
+    /** The problems with the member as their subject, worst first. */
+    private static List<Problem> ofMember(String member, List<Problem> found) {
+        return Views.worstFirst(
+                found.stream().map(problem -> problem.about(member)).toList());
     }
 
     private static List<NamesView.Name> withRules(Group adopted, List<NamesView.Name> wanted) {
@@ -825,29 +886,31 @@ final class GroupReading {
         }
         Sighting s = last.sighting();
         boolean fresh = fresh(member);
-        List<String> problems = new ArrayList<>();
+        List<Problem> found = new ArrayList<>();
         Sighting speechless = view.said().speechless().get(member);
         if (!fresh && speechless != null) {
-            problems.add(unreached(speechless));
+            found.add(notRunning(unreached(speechless), role));
         } else if (!fresh) {
-            problems.add(unheardFor(member, seconds(view.nowNanos() - last.arrivedNanos())));
+            found.add(notRunning(unheardFor(member, seconds(view.nowNanos() - last.arrivedNanos())), role));
         } else {
-            String stateProblem = stateProblem(s, role);
+            Problem stateProblem = stateProblem(s, role);
             if (stateProblem != null) {
-                problems.add(stateProblem);
+                found.add(notRunning(stateProblem, role));
             } else {
-                findRoleProblems(role, last, problems);
+                findRoleProblems(role, last, found);
             }
-            problems.addAll(s.problems());
-            if (!role.equals("primary")) {
-                s.fitness().obstacles().forEach(obstacle -> problems.add("isn't promoted by itself: " + obstacle));
-            } else {
-                problems.addAll(s.fitness().obstacles());
-            }
+            found.addAll(s.problems());
+            s.fitness()
+                    .obstacles()
+                    .forEach(obstacle -> found.add(role.equals("primary") ? obstacle : blocker(obstacle)));
             s.fitness()
                     .unreached()
-                    .forEach((other, why) ->
-                            problems.add("no replica here could follow " + other + ": " + why.reason()));
+                    .forEach((other, why) -> found.add(Problem.warning(
+                            ProblemCode.REPLICATION_SOURCE_UNREACHABLE,
+                            Problem.sentence("This member could not replicate from " + other + ": " + why.reason()),
+                            why.refused()
+                                    ? "Fix the replication account on " + other + "."
+                                    : "Check the server of " + other + " and the network path to it.")));
         }
         Goal goal = arbiter.goal(name, member);
         return new MemberView(
@@ -896,25 +959,35 @@ final class GroupReading {
                                                 : goal.source().toString(),
                                         goal.upTo(),
                                         goal.reason())),
-                problems);
+                ofMember(member, found));
+    }
+
+    /** A replica's promotion blocker, with a message that says that it is one. */
+    private static Problem blocker(Problem obstacle) {
+        return new Problem(
+                obstacle.code(),
+                obstacle.severity(),
+                obstacle.subject(),
+                obstacle.message() + " This blocks automatic promotion.",
+                obstacle.remedy(),
+                obstacle.command());
     }
 
     /** Describes a server that its agent hasn't reached. The agent runs, so nobody needs to look for it. */
-    private static String unreached(Sighting speechless) {
-        return "its agent hasn't reached the server since it started: " + speechless.detail();
+    private static Problem unreached(Sighting speechless) {
+        return Problem.warning(
+                ProblemCode.AGENT_NOT_CONNECTED,
+                Problem.sentence("The agent has not connected to its server since it started: " + speechless.detail()),
+                "Start the server, or correct the address and account in the agent's settings.");
     }
 
     private MemberView unheard(String member, @Nullable Member logged, String role) {
         Sighting speechless = view.said().speechless().get(member);
         // A master that has only just started hasn't had time to hear of anybody.
         boolean early = view.nowNanos() - view.leadership().listeningSinceNanos() < silenceNanos();
-        List<String> problems = speechless != null
-                ? List.of(unreached(speechless))
-                : early
-                        ? List.of()
-                        : List.of(
-                                "nothing was heard of its agent since " + facts.name()
-                                        + " started (is ha-agent running there, and can it reach the masters? Its log says why not)");
+        List<Problem> found = speechless != null
+                ? List.of(notRunning(unreached(speechless), role))
+                : early ? List.of() : List.of(notRunning(agentUnreachable("since " + facts.name() + " started"), role));
         return new MemberView(
                 member,
                 new MemberView.Place(
@@ -930,7 +1003,7 @@ final class GroupReading {
                 new MemberView.Writes(false, 0, 0, 0, leaseEndsMillis(member), -1, 0),
                 new MemberView.Replication("", false, false, "", "", -1, -1, -1),
                 new MemberView.Agent(-1, logged != null && logged.electable(), "", null),
-                problems);
+                ofMember(member, found));
     }
 
     private String role(String member, @Nullable Member logged) {
@@ -962,21 +1035,35 @@ final class GroupReading {
         };
     }
 
-    private static @Nullable String stateProblem(Sighting s, String role) {
-        String detail = s.detail().isEmpty() ? "" : ": " + s.detail();
+    private static @Nullable Problem stateProblem(Sighting s, String role) {
+        String detail = Problem.sentence(s.detail().isEmpty() ? "" : ": " + s.detail());
         return switch (s.state()) {
             case RUNNING -> null;
             case UNKNOWN ->
-                "its agent can't tell how the server is" + detail
-                        + (s.detail().isEmpty() ? " (look at the agent's log)" : "");
-            case STARTING -> "its server is starting" + detail + " (wait, or look at its error log)";
-            case REFUSING -> "its server turns clients or writes away" + detail;
+                Problem.warning(
+                        ProblemCode.SERVER_STATE_UNKNOWN,
+                        "The agent cannot determine the server's state" + detail,
+                        "Check the agent's log.");
+            case STARTING ->
+                Problem.warning(
+                        ProblemCode.SERVER_STARTING,
+                        "The server is starting" + detail,
+                        "Wait, or check its error log.");
+            case REFUSING ->
+                Problem.warning(
+                        ProblemCode.SERVER_REJECTS_CLIENTS,
+                        "The server rejects clients or writes" + detail,
+                        "Remove the cause. The member recovers automatically.");
             case HUNG ->
-                "its server lives and answers nothing" + detail
-                        + (role.equals("primary") ? "" : " (look at its disk and its error log; restart it)");
+                Problem.warning(
+                        ProblemCode.SERVER_HUNG,
+                        "The server is hung" + detail,
+                        role.equals("primary") ? "" : "Check its disk and its error log, and restart it.");
             case DEAD ->
-                "its server has ended" + detail
-                        + " (look at its error log and start it; it comes up fenced and rejoins by itself)";
+                Problem.warning(
+                        ProblemCode.SERVER_DOWN,
+                        "The server has exited" + detail,
+                        "Check its error log and restart it. It starts read-only and rejoins automatically.");
         };
     }
 
@@ -991,95 +1078,147 @@ final class GroupReading {
                 .collect(Collectors.joining(", "));
     }
 
-    private void findRoleProblems(String role, Heard last, List<String> problems) {
+    private void findRoleProblems(String role, Heard last, List<Problem> found) {
         Sighting s = last.sighting();
         if (group == null) {
             return;
         }
         Orders.Fenced order = group.maintenance().orders().fenced().get(s.member());
         if (order != null) {
-            problems.add("is out of service, by " + order.by() + ": " + order.reason() + " (hactl unfence " + name + " "
-                    + s.member() + " --reason ... ends it)");
+            found.add(Advice.run("To return it to service", "unfence " + name + " " + s.member())
+                    .problem(
+                            ProblemCode.MEMBER_OUT_OF_SERVICE,
+                            Severity.WARNING,
+                            Problem.sentence(
+                                    "The member was taken out of service by " + order.by() + ": " + order.reason())));
             return;
         }
         boolean steady = group.phase() instanceof Phase.Steady;
         if (role.equals("primary")) {
             if (steady && !primaryIsOpen()) {
-                problems.add("is the primary and takes no writes"
-                        + (s.detail().isEmpty() ? "" : ": " + s.detail())
-                        + " (hactl why " + name + " says what is awaited)");
+                found.add(Problem.critical(
+                        ProblemCode.PRIMARY_NOT_WRITABLE,
+                        Problem.sentence(
+                                "The primary is not writable" + (s.detail().isEmpty() ? "" : ": " + s.detail())),
+                        "Run 'hactl why " + name + "' to see what the arbiter is waiting for."));
             }
             return;
         }
         if (s.writable()) {
-            problems.add(
-                    "takes writes and isn't the primary (its agent is told to fence it; look at that agent's log)");
+            found.add(Problem.critical(
+                    ProblemCode.SPLIT_BRAIN,
+                    "The server is writable but is not the primary. Its agent has been told to fence it.",
+                    "Check the agent's log."));
         }
         if (!steady || !primaryIsOpen()) {
             return;
         }
-        String primary = group.primary();
         if (role.equals("replica")) {
-            String address = group.primaryMember().address().toString();
-            String source = s.source() == null ? "nobody" : s.source().toString();
-            if (!source.equals(address)) {
-                problems.add("follows " + source + ", should follow " + primary + " (" + address
-                        + "); its agent is told so (look at that agent's log)");
-            } else if (!s.receiving() && lacksPurged(last)) {
-                problems.add(group.mustBeRebuilt(s.member()));
-            } else if (!s.receiving()) {
-                problems.add("receives nothing from " + primary
-                        + " (look at its replication status: network, account, purged logs)");
-            }
-            if (!s.applying()) {
-                boolean sql = group.positionKind().ofTransactions();
-                problems.add("doesn't apply what it received (" + (sql ? "START REPLICA SQL_THREAD there, or " : "")
-                        + "look at its replication status for the error)");
-            } else if (s.lagMillis() >= LAGGING_MILLIS) {
-                problems.add("is " + s.lagMillis() / 1000
-                        + " s behind, and would have to catch up before it could take over (look there for a lock, a long"
-                        + " statement such as ALTER TABLE, or a slow disk)");
-            }
-            Position own = ownTransactions(last);
-            if (own != null && !own.isEmpty()) {
-                problems.add("holds " + own.transactions() + " "
-                        + s.positionKind().unit() + " of its own, which " + primary + " lacks: " + own
-                        + " (hactl fence "
-                        + name + " " + s.member() + " --reason ..., then hactl rebuild, drops them)");
-            }
-            if (!s.historyComplete()) {
-                problems.add("may lack writes that it acknowledged before its restart, until it has caught up");
-            }
-            String older = olderReleases(s);
-            if (!older.isEmpty()) {
-                problems.add(Sighting.NOTE + "is of release " + Release.of(s.version())
-                        + ": once it is the primary, these can't follow it until they are upgraded: " + older);
-            }
-            Heard open = heard.get(primary);
-            if (open != null) {
-                problems.addAll(s.fitness()
-                        .setup()
-                        .differences(open.sighting().fitness().setup(), primary));
-            }
-            return;
+            findReplicaProblems(group, last, found);
+        } else {
+            found.add(outOfSync(group, last));
         }
+    }
+
+    private void findReplicaProblems(Group adopted, Heard last, List<Problem> found) {
+        Sighting s = last.sighting();
+        String primary = adopted.primary();
+        String address = adopted.primaryMember().address().toString();
+        String source = s.source() == null ? "none" : s.source().toString();
+        if (!source.equals(address)) {
+            found.add(Problem.warning(
+                    ProblemCode.WRONG_REPLICATION_SOURCE,
+                    "The replication source is " + source + " instead of " + primary + " (" + address
+                            + "). The agent has been told to change it.",
+                    "If this persists, check the agent's log."));
+        } else if (!s.receiving() && lacksPurged(last)) {
+            found.add(purged(primary, s.member()));
+        } else if (!s.receiving()) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_RECEIVER_STOPPED,
+                    "The replica receives nothing from " + primary + ".",
+                    "Check its replication status for network, account or purged-log errors."));
+        }
+        if (!s.applying()) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_APPLIER_STOPPED,
+                    "The replica does not apply what it has received.",
+                    adopted.positionKind().ofTransactions()
+                            ? "Check its replication status for an error. If there is none, run: START REPLICA SQL_THREAD"
+                            : "Check its replication status for the error."));
+        } else if (s.lagMillis() >= LAGGING_MILLIS) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_LAG_HIGH,
+                    "The replica is " + s.lagMillis() / 1000 + " s behind and must catch up before it can take over.",
+                    "Check it for a lock, a long statement such as ALTER TABLE, or a slow disk."));
+        }
+        Position own = ownTransactions(last);
+        if (own != null && !own.isEmpty()) {
+            found.add(Problem.warning(
+                            ProblemCode.ERRANT_TRANSACTIONS,
+                            "The replica has " + own.transactions() + " errant "
+                                    + s.positionKind().unit() + " that " + primary + " lacks: " + own + ".",
+                            "To drop them, run 'hactl fence " + name + " " + s.member()
+                                    + " --reason ...', then 'hactl rebuild'.")
+                    .withCommand("fence " + name + " " + s.member()));
+        }
+        if (!s.historyComplete()) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICA_CATCHING_UP,
+                    "Until it has caught up, the replica may lack writes that it acknowledged before its restart.",
+                    ""));
+        }
+        String older = olderReleases(s);
+        if (!older.isEmpty()) {
+            found.add(Problem.info(
+                    ProblemCode.VERSION_MISMATCH,
+                    "The replica runs version " + Release.of(s.version())
+                            + ". After its promotion, these members could not replicate from it: " + older + ".",
+                    "Upgrade these members."));
+        }
+        Heard open = heard.get(primary);
+        if (open != null) {
+            found.addAll(
+                    s.fitness().setup().differences(open.sighting().fitness().setup(), primary));
+        }
+    }
+
+    /** Why a running member is neither the primary nor a replica. */
+    private Problem outOfSync(Group adopted, Heard last) {
+        Sighting s = last.sighting();
+        String primary = adopted.primary();
         Position beyond = beyondPrimary(last);
         if (beyond == null) {
-            problems.add("its position can't be compared with that of " + primary + " (is it another engine?)");
-        } else if (beyond.isEmpty() && lacksPurged(last)) {
-            problems.add(group.mustBeRebuilt(s.member()));
-        } else if (beyond.isEmpty()) {
-            problems.add("is kept fenced until it rejoins; its history is part of the primary's (hactl why " + name
-                    + ", rule MEMBER_JOINS)");
-        } else {
-            boolean byItself =
-                    s.positionKind().copiedByFollowing() && group.members().containsKey(s.member());
-            problems.add("holds " + last.sighting().positionKind().unit() + " that " + primary + " lacks: " + beyond
-                    + (byItself
-                            ? " (its agent saves its data, and then it takes a copy by itself)"
-                            : " (it stays fenced: hactl rebuild " + name + " " + s.member()
-                                    + " --reason ... saves them and gives it a copy of the data)"));
+            return Problem.warning(
+                    ProblemCode.ENGINE_MISMATCH,
+                    "The member's position cannot be compared with that of " + primary + ".",
+                    "Correct 'group' or 'engine' in its agent's settings.");
         }
+        if (beyond.isEmpty()) {
+            return lacksPurged(last)
+                    ? purged(primary, s.member())
+                    : Problem.warning(
+                            ProblemCode.MEMBER_REJOINING,
+                            "The member stays fenced until it rejoins. It has no errant transactions.",
+                            "If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + "'.");
+        }
+        String message =
+                "The member has errant " + s.positionKind().unit() + " that " + primary + " lacks: " + beyond + ".";
+        return s.positionKind().copiedByFollowing() && adopted.members().containsKey(s.member())
+                ? Problem.warning(
+                        ProblemCode.ERRANT_TRANSACTIONS,
+                        message + " Its agent saves its data and then starts a full resync.",
+                        "")
+                : Advice.run("To save them and rebuild the member", "rebuild " + name + " " + s.member())
+                        .problem(ProblemCode.ERRANT_TRANSACTIONS, Severity.WARNING, message + " It stays fenced.");
+    }
+
+    private Problem purged(String primary, String member) {
+        return Advice.run("To rebuild the member", "rebuild " + name + " " + member)
+                .problem(
+                        ProblemCode.TRANSACTIONS_PURGED,
+                        Severity.WARNING,
+                        "The member lacks transactions that " + primary + " has purged.");
     }
 
     private boolean lacksPurged(Heard last) {

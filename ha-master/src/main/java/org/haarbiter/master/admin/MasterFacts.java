@@ -4,10 +4,12 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.Function;
+import org.haarbiter.admin.DnsView;
 import org.haarbiter.admin.MasterView;
 import org.haarbiter.admin.MastersView;
 import org.haarbiter.admin.NamesView;
 import org.haarbiter.admin.WhyView;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  * @param dates since when this master leads, and until when its certificate is valid
  * @param zone the DNS zone that is kept
  * @param proofs gives a group's newest switch of the last year by which another member took over, or null
- * @param groupProblems problems that no sighting holds, as sentences by group: agents that were refused, and why
- * @param fleetProblems sentences about this master: a switch log that can't be written, and the like
+ * @param groupProblems gives the problems of a group that no sighting holds, such as rejected heartbeats and DNS checks
+ * @param fleetProblems this master's own problems: a switch log that can't be written, and the like
  */
 public record MasterFacts(
         String cluster,
@@ -35,8 +37,8 @@ public record MasterFacts(
         MastersView.Dates dates,
         Zone zone,
         Function<String, WhyView.@Nullable Proof> proofs,
-        Function<String, List<String>> groupProblems,
-        List<String> fleetProblems) {
+        Function<String, List<Problem>> groupProblems,
+        List<Problem> fleetProblems) {
     /** Copies the collections. */
     public MasterFacts {
         masters = List.copyOf(masters);
@@ -49,6 +51,7 @@ public record MasterFacts(
      *
      * @param name the zone; empty if none is kept
      * @param keptBy the provider that keeps the zone and its location, for operators; empty if there is no zone
+     * @param provider how and where the zone is updated
      * @param templates the forms of a group's write name and read name; empty if there is no zone
      * @param sitesByRegion the sites for each region of the zone's clients, the nearest first; empty if there are no regions
      * @param names gives the state of a group's DNS names; null if it has none, or this master doesn't lead. It is a function so that an
@@ -57,10 +60,12 @@ public record MasterFacts(
     public record Zone(
             String name,
             String keptBy,
+            DnsView.Provider provider,
             List<String> templates,
             SortedMap<String, List<String>> sitesByRegion,
             Function<String, @Nullable NamesView> names) {
         /** No zone is kept. */
-        public static final Zone NONE = new Zone("", "", List.of(), Collections.emptySortedMap(), group -> null);
+        public static final Zone NONE =
+                new Zone("", "", DnsView.Provider.NONE, List.of(), Collections.emptySortedMap(), group -> null);
     }
 }

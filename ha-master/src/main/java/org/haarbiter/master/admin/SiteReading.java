@@ -9,6 +9,7 @@ import org.haarbiter.admin.SiteSummary;
 import org.haarbiter.admin.SiteView;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.hearing.View;
+import org.haarbiter.master.core.rules.Advice;
 import org.haarbiter.master.core.rules.Relocation;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Evacuation;
@@ -16,6 +17,9 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Site;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 
 /** A data centre, read off once for one answer. On the arbiter's thread. */
@@ -104,38 +108,45 @@ public final class SiteReading {
         return summaries;
     }
 
-    /** The operators' pauses and evacuations of data centres, as explanatory sentences. */
-    static List<String> sentences(Arbiter arbiter) {
-        List<String> sentences = new ArrayList<>();
+    /** The operators' pauses and evacuations of data centres. */
+    static List<Problem> problems(Arbiter arbiter) {
+        List<Problem> problems = new ArrayList<>();
         arbiter.state().sites().forEach((name, site) -> {
             if (site.pause() != null) {
-                sentences.add("site " + name + " is paused by " + site.pause().by() + Views.until(site.pause()) + ": "
-                        + site.pause().reason() + " (hactl resume --site " + name + " --reason ... ends it)");
+                problems.add(
+                        Views.paused("The site", site.pause(), "--site " + name).about(name));
             }
             Evacuation evacuation = site.evacuation();
             if (evacuation != null) {
-                sentences.add(sentence(arbiter, name, evacuation));
+                problems.add(evacuated(arbiter, name, evacuation).about(name));
             }
         });
-        return sentences;
+        return problems;
     }
 
-    private static String sentence(Arbiter arbiter, String name, Evacuation evacuation) {
+    private static Problem evacuated(Arbiter arbiter, String name, Evacuation evacuation) {
         long here = arbiter.state().groups().values().stream()
                 .filter(group -> group.primaryMember().site().equals(name))
                 .count();
-        String by = " by " + evacuation.by() + ": " + evacuation.reason() + "; ";
+        String by = Problem.sentence(" by " + evacuation.by() + ": " + evacuation.reason()) + " ";
+        boolean stopped =
+                evacuation.stage() == Evacuation.Stage.STOPPED || evacuation.stage() == Evacuation.Stage.RETURN_STOPPED;
+        String end = stopped ? ", and no further one is moved." : ".";
         return switch (evacuation.stage()) {
             case LEAVING, STOPPED ->
-                "site " + name + " is evacuated" + by + evacuation.left().size() + " group(s) have left, " + here
-                        + (here == 1 ? " is" : " are") + " still there"
-                        + (evacuation.stage() == Evacuation.Stage.STOPPED ? ", and no further one is moved" : "")
-                        + " (hactl return " + name + " --reason ... brings them back)";
+                Advice.run("To bring the groups back", "return " + name)
+                        .problem(
+                                ProblemCode.SITE_EVACUATED,
+                                Severity.WARNING,
+                                "The site is evacuated" + by + evacuation.left().size() + " group(s) have left, " + here
+                                        + (here == 1 ? " is" : " are") + " still there" + end);
             case RETURNING, RETURN_STOPPED ->
-                "the groups of site " + name + " return" + by
-                        + evacuation.left().size() + " aren't back yet"
-                        + (evacuation.stage() == Evacuation.Stage.RETURN_STOPPED ? ", and no further one is moved" : "")
-                        + " (hactl return " + name + " --stay --reason ... leaves them where they are)";
+                Advice.run("To leave the groups where they are", "return " + name + " --stay")
+                        .problem(
+                                ProblemCode.SITE_EVACUATED,
+                                Severity.WARNING,
+                                "A failback to the site was started" + by
+                                        + evacuation.left().size() + " group(s) are not back yet" + end);
         };
     }
 }

@@ -14,6 +14,8 @@ import java.util.regex.Pattern;
 import org.haarbiter.settings.OwnerOnlyFile;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.time.Ticker;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,7 +37,7 @@ public final class TokenFile {
     private final Ticker ticker;
     private String content;
     private List<Token> tokens;
-    private String problem = "";
+    private @Nullable Problem problem;
     private long lookedNanos;
 
     /**
@@ -64,8 +66,8 @@ public final class TokenFile {
         return owner;
     }
 
-    /** Why the file as it is now can't be used; empty while it can. */
-    public synchronized String problem() {
+    /** Why the file as it is now can't be used, without a subject; null while it can. */
+    public synchronized @Nullable Problem problem() {
         look();
         return problem;
     }
@@ -76,7 +78,7 @@ public final class TokenFile {
             return;
         }
         lookedNanos = now;
-        String found = "";
+        Problem found = null;
         try {
             String read = OwnerOnlyFile.read(file);
             if (!read.equals(content)) {
@@ -85,9 +87,13 @@ public final class TokenFile {
                 LOG.info("access: {} has changed; {} tokens", file, tokens.size());
             }
         } catch (SettingsException e) {
-            found = "access: " + e.getMessage() + "; the tokens that were read before stay valid";
+            found = Problem.warning(
+                    ProblemCode.TOKEN_FILE_INVALID,
+                    Problem.sentence("The token file cannot be used: " + e.getMessage())
+                            + " The tokens that were read before stay valid.",
+                    "Fix the file. It is reloaded without a restart.");
         }
-        if (!found.isEmpty() && !found.equals(problem)) {
+        if (found != null && !found.equals(problem)) {
             LOG.warn("{}", found);
         }
         problem = found;

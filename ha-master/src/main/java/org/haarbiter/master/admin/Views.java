@@ -27,6 +27,7 @@ import org.haarbiter.admin.WhyView;
 import org.haarbiter.dns.ServerReading;
 import org.haarbiter.dns.WantedNames;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.rules.Advice;
 import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
@@ -34,7 +35,9 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.RecordsByHand;
-import org.haarbiter.words.OneLine;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,25 +55,23 @@ public final class Views {
             List<SiteSummary> sites,
             long nowNanos,
             long wallMillis) {
-        List<String> problems = mastersProblems(facts);
+        List<Problem> problems = mastersProblems(facts);
         problems.addAll(facts.fleetProblems());
-        problems.addAll(arbiter.fleetSentences());
+        problems.addAll(arbiter.fleetProblems());
         for (EndpointGroup group : arbiter.state().endpoints().values()) {
-            for (String problem :
-                    new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).problems()) {
-                problems.add("endpoints " + group.name() + ": " + problem);
-            }
+            problems.addAll(new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).problems());
         }
         if (groups.isEmpty() && arbiter.state().endpoints().isEmpty()) {
-            problems.add("no group is known: no agent has reported (start ha-agent beside a database server, with these"
-                    + " masters in its settings)");
+            problems.add(Problem.warning(
+                    ProblemCode.NO_GROUPS,
+                    "No group is known, because no agent has reported.",
+                    "Start ha-agent beside a database server, with these masters in its settings."));
         }
         Pause pause = arbiter.state().fleetPause();
         if (pause != null) {
-            problems.add("the whole fleet is paused by " + pause.by() + until(pause) + ": " + pause.reason()
-                    + " (hactl resume --fleet --reason ... ends it)");
+            problems.add(paused("The whole fleet", pause, "--fleet"));
         }
-        problems.addAll(SiteReading.sentences(arbiter));
+        problems.addAll(SiteReading.problems(arbiter));
         return new StatusView(
                 facts.cluster(),
                 facts.name(),
@@ -82,7 +83,7 @@ public final class Views {
                 wallMillis,
                 groups,
                 sites,
-                problems.stream().map(problem -> OneLine.of(problem, 0)).toList());
+                worstFirst(problems));
     }
 
     /**
@@ -204,7 +205,7 @@ public final class Views {
                 facts.appliedIndex(),
                 facts.masters(),
                 facts.dates(),
-                mastersProblems(facts));
+                worstFirst(mastersProblems(facts)));
     }
 
     /** The answer to an act that was only judged. */
@@ -245,7 +246,12 @@ public final class Views {
             records.add(new DnsView.Records(set.name(), set.type(), set.region(), set.ttlSeconds(), set.values()));
         }
         return new DnsView(
-                facts.zone().name(), facts.zone().keptBy(), facts.zone().templates(), groups, records);
+                facts.zone().name(),
+                facts.zone().keptBy(),
+                facts.zone().provider(),
+                facts.zone().templates(),
+                groups,
+                records);
     }
 
     /** All groups of endpoints. */
@@ -315,6 +321,24 @@ public final class Views {
                 : " until " + Instant.ofEpochMilli(pause.untilMillis()).truncatedTo(ChronoUnit.SECONDS);
     }
 
+    /**
+     * The problem of a pause, without a subject.
+     *
+     * @param what the start of the message, such as {@code The site}
+     * @param scope the arguments of {@code hactl resume}
+     */
+    static Problem paused(String what, Pause pause, String scope) {
+        return Advice.run("To end the pause", "resume " + scope)
+                .problem(
+                        ProblemCode.FAILOVER_PAUSED,
+                        Severity.CRITICAL,
+                        Problem.sentence(what + " is paused by " + pause.by() + until(pause) + ": " + pause.reason()));
+    }
+
+    static List<Problem> worstFirst(List<Problem> problems) {
+        return problems.stream().sorted(Problem.WORST_FIRST).toList();
+    }
+
     static @Nullable PauseView pause(@Nullable Pause pause, String scope) {
         return pause == null
                 ? null
@@ -325,24 +349,29 @@ public final class Views {
         return constant.name().toLowerCase(Locale.ROOT);
     }
 
-    private static List<String> mastersProblems(MasterFacts facts) {
-        List<String> problems = new ArrayList<>();
+    private static List<Problem> mastersProblems(MasterFacts facts) {
+        List<Problem> problems = new ArrayList<>();
         int voters = facts.masters().size();
         List<MasterView> unreachable = facts.masters().stream()
                 .filter(m -> m.state().equals("unreachable"))
                 .toList();
         if (facts.leader().isEmpty()) {
-            problems.add("there is no leader: no switch can happen, and nothing can be changed (bring "
-                    + majority(voters) + " of the " + voters + " masters up and within reach of each other)");
+            problems.add(Problem.critical(
+                    ProblemCode.NO_LEADER,
+                    "There is no leader, so no switch can happen and nothing can be changed.",
+                    "Bring " + majority(voters) + " of the " + voters + " masters up and within reach of each other."));
         }
         for (MasterView master : unreachable) {
             int spare = voters - unreachable.size() - majority(voters);
-            problems.add("master " + master.name() + " (" + master.raft() + ") is unreachable from " + facts.name()
-                    + (master.detail().isEmpty() ? "" : ": " + master.detail())
-                    + (spare < 0 ? "" : "; " + spare + " more may be lost before switches stop")
-                    + (facts.leader().isEmpty()
-                            ? " (start it)"
-                            : " (start it, or: hactl master remove " + master.name() + " --reason ...)"));
+            String message = "The master at " + master.raft() + " is unreachable from " + facts.name() + "."
+                    + (spare < 0 ? "" : " " + spare + " more may be lost before switches stop.");
+            String start = "Start it, or check its log and the network.";
+            Advice advice = facts.leader().isEmpty()
+                    ? new Advice(start, "")
+                    : Advice.run("To remove it permanently", "master remove " + master.name())
+                            .after(start);
+            problems.add(advice.problem(ProblemCode.MASTER_UNREACHABLE, Severity.WARNING, message)
+                    .about(master.name()));
         }
         return problems;
     }

@@ -18,6 +18,8 @@ import java.util.stream.Stream;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.settings.OwnerOnlyFile;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,7 +45,7 @@ public final class AuditFile implements AutoCloseable {
     private @Nullable List<AuditEvent> newest;
     private boolean closed;
     private long lastIndex;
-    private volatile String problem = "";
+    private volatile @Nullable Problem problem;
 
     /**
      * Opens or creates the file.
@@ -70,8 +72,8 @@ public final class AuditFile implements AutoCloseable {
         }
     }
 
-    /** The reason why the file can't be written, as a sentence; empty while all is well. */
-    public String problem() {
+    /** The reason why the file can't be written, without a subject; null while it can. */
+    public @Nullable Problem problem() {
         return problem;
     }
 
@@ -134,12 +136,15 @@ public final class AuditFile implements AutoCloseable {
                 throw e;
             }
             lastIndex = fresh.get(fresh.size() - 1).index();
-            problem = "";
+            problem = null;
             return true;
         } catch (IOException e) {
-            problem = "switch log " + file + " can't be written: " + e.getMessage()
-                    + " (free space or mend its permissions)";
-            LOG.error(problem, e);
+            Problem unwritable = Problem.warning(
+                    ProblemCode.AUDIT_LOG_UNWRITABLE,
+                    "The audit log " + file + " cannot be written: " + e.getMessage() + ".",
+                    "Free disk space or fix the file's permissions.");
+            problem = unwritable;
+            LOG.error("{}", unwritable, e);
             return false;
         }
     }

@@ -16,6 +16,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
@@ -154,10 +155,10 @@ public final class Answering<P> {
     /**
      * Records a heartbeat. Its group is to be decided on next.
      *
-     * @return the reason why the heartbeat is rejected, as a sentence; null if it is accepted
+     * @return the reason why the heartbeat is rejected; null if it is accepted
      */
-    public @Nullable String heard(Heartbeat heartbeat, long arrivedNanos, P path) {
-        String refusal = arbiter.heard(heartbeat, arrivedNanos);
+    public @Nullable Problem heard(Heartbeat heartbeat, long arrivedNanos, P path) {
+        Problem refusal = arbiter.heard(heartbeat, arrivedNanos);
         if (refusal != null || !heartbeat.sighting().reached()) {
             // An agent that doesn't reach its server could keep no promise that an answer would ask of it.
             return refusal;

@@ -32,6 +32,8 @@ import org.haarbiter.master.core.state.Switches;
 import org.haarbiter.master.core.state.TakenNames;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -140,18 +142,21 @@ public final class Arbiter {
     /**
      * Records a heartbeat.
      *
-     * @return the reason why the heartbeat is rejected, as a sentence; null if it is accepted
+     * @return the reason why the heartbeat is rejected; null if it is accepted
      */
-    public @Nullable String heard(Heartbeat heartbeat, long arrivedNanos) {
+    public @Nullable Problem heard(Heartbeat heartbeat, long arrivedNanos) {
         Sighting sighting = heartbeat.sighting();
         GroupMemory memory = memories.of(sighting.group());
         Group group = memory.group();
         // Its positions could be compared with nobody's. Before the adoption that is told there.
         return group == null || group.positionKind() == sighting.positionKind()
                 ? memory.heard(heartbeat, arrivedNanos, listening.sinceNanos())
-                : "member " + sighting.member() + " of group " + group.name() + " is of engine " + sighting.engine()
-                        + ", and the group of " + group.engine()
-                        + " (correct 'group' or 'engine' in its agent's settings)";
+                : Problem.warning(
+                                ProblemCode.ENGINE_MISMATCH,
+                                "The member's engine is " + sighting.engine() + ", but that of group " + group.name()
+                                        + " is " + group.engine() + ".",
+                                "Correct 'group' or 'engine' in its agent's settings.")
+                        .about(sighting.member());
     }
 
     /**
@@ -380,18 +385,19 @@ public final class Arbiter {
         return Explanation.all(view(group, nowNanos, wallMillis));
     }
 
-    /** Sentences about events that affect many groups at once; empty if the fleet is quiet. */
-    public List<String> fleetSentences() {
-        List<String> sentences = new ArrayList<>();
+    /** The problems that affect many groups at once; empty if there are none. */
+    public List<Problem> fleetProblems() {
+        List<Problem> problems = new ArrayList<>();
         String doubted = listening.sentence();
         if (doubted != null) {
-            sentences.add(doubted);
+            problems.add(Problem.critical(ProblemCode.MASS_FAILURE_SUSPECTED, doubted + ".", ""));
         }
         if (waitingForATurn() > 0) {
-            sentences.add(turns.underWay() + " groups switch now, and " + turns.waiting()
-                    + " wait for their turn, by priority");
+            String message =
+                    turns.underWay() + " groups are switching, and " + turns.waiting() + " are queued by priority.";
+            problems.add(Problem.warning(ProblemCode.SWITCHES_QUEUED, message, ""));
         }
-        return sentences;
+        return problems;
     }
 
     /** Every group that the log names or an agent has reported. */

@@ -25,6 +25,8 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Serving;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.RecentLongest;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
@@ -119,10 +121,10 @@ final class GroupMemory {
     /**
      * Records a heartbeat.
      *
-     * @return the reason why the heartbeat is rejected, as a sentence; null if it is accepted
+     * @return the reason why the heartbeat is rejected; null if it is accepted
      */
     @Nullable
-    String heard(Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
+    Problem heard(Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
         Sighting sighting = heartbeat.sighting();
         if (voices.old(heartbeat)) {
             return null;
@@ -134,8 +136,11 @@ final class GroupMemory {
         }
         speechless.reached(heartbeat);
         if (voices.rivals(heartbeat, arrivedNanos, silenceNanos)) {
-            return "two agents speak for member " + sighting.agentName() + " of group " + sighting.group()
-                    + ": stop one of them";
+            return Problem.warning(
+                            ProblemCode.DUPLICATE_AGENT,
+                            "Two agents report for " + sighting.agentName() + " of group " + sighting.group() + ".",
+                            "Stop one of them.")
+                    .about(sighting.member());
         }
         boolean goesOn = voices.goesOn(heartbeat);
         long looked = voices.heard(heartbeat, arrivedNanos);
@@ -157,8 +162,11 @@ final class GroupMemory {
                 }
             }
         } catch (IllegalArgumentException e) {
-            return "member " + sighting.member() + " of group " + sighting.group()
-                    + " reports a position that can't be read: " + e.getMessage();
+            return Problem.warning(
+                            ProblemCode.INVALID_POSITION,
+                            Problem.sentence("The agent reports a position that cannot be parsed: " + e.getMessage()),
+                            "Check the agent's log.")
+                    .about(sighting.member());
         }
         return null;
     }

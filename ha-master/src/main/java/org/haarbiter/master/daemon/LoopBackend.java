@@ -84,6 +84,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     /** The newest reading of proofs. Only the thread of the pictures uses it. */
     private CompletableFuture<?> proving = CompletableFuture.completedFuture(null);
 
+    /** The newest status of the fleet that this master made as the leader; null if it has made none since it became the leader. */
+    private volatile @Nullable StatusView leaderStatus;
+
     /** Reads the files of the switch log: one question at a time, so that many don't fill the memory. */
     private final ThreadPoolExecutor files =
             new ThreadPoolExecutor(1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), task -> {
@@ -103,13 +106,23 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         // One that fails finds the master overloaded. The next picture then reads the groups itself.
         var unused = pictures.scheduleWithFixedDelay(
                 () -> node.loop().look(GroupLines::kept).thenAccept(kept -> {
-                    if (kept) {
-                        var unusedRenewal = renewal.get();
+                    if (!leading()) {
+                        leaderStatus = null;
+                        return;
                     }
+                    // For the metric of problems. Right after the renewal it only reads the groups that have problems.
+                    var unusedStatus = (kept ? renewal.get() : CompletableFuture.completedFuture(true))
+                            .thenCompose(renewed -> fleet.get());
                 }),
                 GroupLines.RENEW_SECONDS,
                 GroupLines.RENEW_SECONDS,
                 TimeUnit.SECONDS);
+    }
+
+    /** The status of the fleet, at most about {@link GroupLines#RENEW_SECONDS} old; null unless this master leads. Any thread. */
+    @Nullable
+    StatusView leaderStatus() {
+        return leading() ? leaderStatus : null;
     }
 
     /** Reads every group anew, also while nobody looks: the first who does mustn't wait for that. */
@@ -180,7 +193,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
             @Override
             public StatusView whole(Arbiter arbiter, long nowNanos, long wallMillis) {
-                return Views.status(arbiter, facts, groups, summaries, nowNanos, wallMillis);
+                StatusView status = Views.status(arbiter, facts, groups, summaries, nowNanos, wallMillis);
+                leaderStatus = arbiter.leading() ? status : null;
+                return status;
             }
         };
     }
@@ -433,6 +448,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                                 ? ""
                                 : settings.names().provider().zone(),
                         node.zoneKeptBy(),
+                        settings.names() == null
+                                ? DnsView.Provider.NONE
+                                : settings.names().providerView(),
                         node.nameTemplates(),
                         settings.sitesByRegion(),
                         this::names),

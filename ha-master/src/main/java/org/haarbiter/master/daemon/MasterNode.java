@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -84,6 +85,8 @@ import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerRequest;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -130,11 +133,11 @@ public final class MasterNode implements AutoCloseable {
     private volatile @Nullable AdminServer admin;
     private @Nullable LoopBackend backend;
 
-    /** Sentences about heartbeats that aren't believed, by group and member, with when they were last said. */
+    /** The problems of heartbeats that aren't believed, by group and member, with when they were last said. */
     private final ConcurrentSkipListMap<String, Refusal> refusals = new ConcurrentSkipListMap<>();
 
     /** By group, which traffic classes aren't where they belong; only while this master leads. */
-    private final ConcurrentSkipListMap<String, List<String>> classProblems = new ConcurrentSkipListMap<>();
+    private final ConcurrentSkipListMap<String, List<Problem>> classProblems = new ConcurrentSkipListMap<>();
 
     private static final long NEVER = Long.MIN_VALUE;
 
@@ -143,7 +146,7 @@ public final class MasterNode implements AutoCloseable {
 
     private volatile long leaderSeenNanos = NEVER;
 
-    private record Refusal(String group, String sentence, long nanos) {}
+    private record Refusal(String group, Problem problem, long nanos) {}
 
     /**
      * Puts the parts together; nothing runs before {@link #start}.
@@ -295,6 +298,7 @@ public final class MasterNode implements AutoCloseable {
         Endpoint address = settings.own().admin();
         LoopBackend answers = new LoopBackend(this, settings, changes);
         backend = answers;
+        registry.register(new ProblemCollector(answers::leaderStatus, this::problems));
         admin = new AdminServer(
                 new InetSocketAddress(address.host(), address.port()),
                 answers,
@@ -337,11 +341,14 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /** A warning if clients of Redis Sentinel needn't log in and other hosts can reach the port; null otherwise. */
-    static @Nullable String whoMayAskSentinel(MasterSettings settings) {
+    static @Nullable Problem whoMayAskSentinel(MasterSettings settings) {
         Endpoint sentinel = settings.own().sentinel();
         return sentinel == null || settings.security().sentinelCredentials() != null || sentinel.onLoopback()
                 ? null
-                : "whoever reaches the Sentinel port is told where all Redis servers are (sentinel-credentials-file: FILE)";
+                : Problem.warning(
+                        ProblemCode.ACCESS_UNRESTRICTED,
+                        "Every client that reaches the Sentinel port can list the addresses of all Redis servers.",
+                        "Set sentinel-credentials-file: FILE.");
     }
 
     /** Completes once the loop has seen all that was committed before. */
@@ -509,44 +516,39 @@ public final class MasterNode implements AutoCloseable {
                 : problem;
     }
 
-    /** This master's own problems, as sentences; empty while all is well. */
-    List<String> problems() {
-        List<String> problems = new ArrayList<>();
-        if (!audit.problem().isEmpty()) {
-            problems.add(audit.problem());
-        }
+    /** This master's own problems, with its name as their subject; empty if there are none. Any thread. */
+    List<Problem> problems() {
+        List<Problem> problems = new ArrayList<>();
+        Stream.of(audit.problem(), access.problem()).filter(Objects::nonNull).forEach(problems::add);
         TlsRenewal looking = renewal;
         if (looking != null) {
-            looking.problems().forEach(problem -> problems.add(settings.name() + ": " + problem));
-        }
-        if (!access.problem().isEmpty()) {
-            problems.add(settings.name() + ": " + access.problem());
+            problems.addAll(looking.problems());
         }
         // Who doesn't encrypt has chosen to trust the network.
         if (settings.security().tls() != null) {
-            Stream.ofNullable(whoMayAskSentinel(settings))
-                    .forEach(tooMany -> problems.add(settings.name() + ": " + tooMany));
+            Stream.ofNullable(whoMayAskSentinel(settings)).forEach(problems::add);
         }
+        problems.replaceAll(problem -> problem.about(settings.name()));
         return problems;
     }
 
     /** Why heartbeats of a group's agents weren't believed lately, and what the check of its names found. Any thread. */
-    List<String> groupProblems(String group) {
-        List<String> problems = new ArrayList<>();
+    List<Problem> groupProblems(String group) {
+        List<Problem> problems = new ArrayList<>();
         for (Refusal refusal :
                 refusals.subMap(group + "/", group + (char) ('/' + 1)).values()) {
             // A refused agent may call its group anything, also this name with a slash and more.
             if (refusal.group().equals(group)) {
-                problems.add(refusal.sentence());
+                problems.add(refusal.problem());
             }
         }
         problems.addAll(classProblems.getOrDefault(group, List.of()));
-        String unserved = ownDns == null ? null : ownDns.problems().get(group);
+        Problem unserved = ownDns == null ? null : ownDns.problems().get(group);
         if (unserved != null) {
-            problems.add("DNS: " + unserved);
+            problems.add(unserved);
         }
         if (publisher != null) {
-            publisher.warnings(group).forEach(warning -> problems.add("DNS: " + warning));
+            problems.addAll(publisher.warnings(group));
         }
         return problems;
     }
@@ -744,7 +746,7 @@ public final class MasterNode implements AutoCloseable {
             metrics.looked(
                     arbiter,
                     loop.counts(),
-                    !audit.problem().isEmpty(),
+                    audit.problem() != null,
                     TimeUnit.MILLISECONDS.toNanos(settings.timing().silenceMillis()),
                     nowNanos,
                     System.currentTimeMillis());
@@ -783,7 +785,7 @@ public final class MasterNode implements AutoCloseable {
             for (Group group : after.changedSince(before)) {
                 if (!group.equals(before.group(group.name()))) {
                     WantedNamesOfGroup.Reading reading = wantedNames.of(group);
-                    classProblems.put(group.name(), reading.sentences());
+                    classProblems.put(group.name(), reading.problems());
                     publisher.want(reading.names());
                 }
             }
@@ -824,12 +826,15 @@ public final class MasterNode implements AutoCloseable {
         }
 
         @Override
-        public void refused(Heartbeat heartbeat, String sentence) {
+        public void refused(Heartbeat heartbeat, Problem problem) {
             metrics.refusedHeartbeat();
             String key =
                     heartbeat.sighting().group() + "/" + heartbeat.sighting().member();
-            if (refusals.put(key, new Refusal(heartbeat.sighting().group(), sentence, Ticker.SYSTEM.nanos())) == null) {
-                LOG.warn("heartbeat refused: {}", sentence);
+            if (refusals.put(key, new Refusal(heartbeat.sighting().group(), problem, Ticker.SYSTEM.nanos())) == null) {
+                LOG.warn(
+                        "heartbeat of group {} refused: {}",
+                        heartbeat.sighting().group(),
+                        problem);
             }
         }
 

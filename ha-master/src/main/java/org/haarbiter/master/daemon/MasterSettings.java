@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import org.haarbiter.admin.DnsView;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.powerdns.PowerDnsApiSettings;
@@ -176,6 +177,20 @@ public record MasterSettings(
         /** The zone that the masters answer for themselves; null where somebody else keeps it. */
         public @Nullable OwnZone own() {
             return provider instanceof OwnZone own ? own : null;
+        }
+
+        /** The provider as the API shows it. */
+        DnsView.Provider providerView() {
+            if (provider instanceof Rfc2136Settings update) {
+                return new DnsView.Provider(
+                        DnsView.Provider.Kind.RFC2136, update.updateServer().toString());
+            }
+            if (provider instanceof PowerDnsApiSettings api) {
+                return new DnsView.Provider(
+                        DnsView.Provider.Kind.POWERDNS_API, api.server().toString());
+            }
+            return new DnsView.Provider(
+                    own() == null ? DnsView.Provider.Kind.ZONE_FILE : DnsView.Provider.Kind.EMBEDDED, "");
         }
     }
 

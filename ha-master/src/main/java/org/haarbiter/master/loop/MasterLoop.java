@@ -42,6 +42,7 @@ import org.haarbiter.master.raft.ReplicatedLog;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Heartbeat;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -95,7 +96,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         default void questioned(long nanos) {}
 
         /** A heartbeat wasn't believed. */
-        void refused(Heartbeat heartbeat, String sentence);
+        void refused(Heartbeat heartbeat, Problem problem);
 
         /** The node can't go on; the process must stop. */
         void fault(String sentence, Throwable cause);
@@ -438,7 +439,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private void hear(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
         replyPath.heard();
         heartbeats++;
-        String refusal = answering.heard(heartbeat, arrivedNanos, replyPath);
+        Problem refusal = answering.heard(heartbeat, arrivedNanos, replyPath);
         if (refusal != null) {
             observer.refused(heartbeat, refusal);
         } else if (arbiter.leading()) {

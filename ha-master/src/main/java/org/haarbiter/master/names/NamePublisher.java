@@ -21,6 +21,7 @@ import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.ServerReading;
 import org.haarbiter.dns.WantedNames;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -110,7 +111,7 @@ public final class NamePublisher implements AutoCloseable {
         int wait;
 
         int failures;
-        List<String> warnings = List.of();
+        List<Problem> warnings = List.of();
         boolean published;
 
         @Nullable
@@ -326,7 +327,7 @@ public final class NamePublisher implements AutoCloseable {
     }
 
     /** The future obstacles that the newest regular check of a group's names found. */
-    public List<String> warnings(String group) {
+    public List<Problem> warnings(String group) {
         synchronized (works) {
             Work work = works.get(group);
             return work == null ? List.of() : work.warnings;
@@ -536,12 +537,12 @@ public final class NamePublisher implements AutoCloseable {
                 return;
             }
         }
-        List<String> warnings;
+        List<Problem> warnings;
         try {
             warnings = provider.warnings(wanted, limit);
         } catch (RuntimeException e) {
             LOG.error("the DNS of group {} can't be checked", work.group, e);
-            warnings = List.of("the check of its DNS failed: " + e);
+            warnings = List.of(DnsProvider.checkFailed(e.toString()));
         }
         synchronized (works) {
             if (!warnings.equals(work.warnings)) {

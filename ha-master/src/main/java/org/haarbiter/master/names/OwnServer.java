@@ -12,6 +12,7 @@ import org.haarbiter.dns.server.ServeOutcome;
 import org.haarbiter.dns.server.StateAge;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.RecordsByHand;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +33,7 @@ public final class OwnServer implements AutoCloseable {
         thread.setDaemon(true);
         return thread;
     });
-    private volatile SortedMap<String, String> problems;
+    private volatile SortedMap<String, Problem> problems;
     private long servedIndex = -1;
 
     /**
@@ -85,7 +86,7 @@ public final class OwnServer implements AutoCloseable {
     }
 
     /** By group, why its names can't be served. Any thread. */
-    public SortedMap<String, String> problems() {
+    public SortedMap<String, Problem> problems() {
         return problems;
     }
 

@@ -12,6 +12,8 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.FormerGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,12 +33,12 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
      * A group's names, and their problems.
      *
      * @param names the names that the zone shall hold
-     * @param sentences the problems: traffic classes that aren't where they belong, and members that no name can lead to
+     * @param problems traffic classes that aren't where they belong, and members that no name can lead to
      */
-    public record Reading(WantedNames names, List<String> sentences) {
-        /** Copies the sentences. */
+    public record Reading(WantedNames names, List<Problem> problems) {
+        /** Copies the problems. */
         public Reading {
-            sentences = List.copyOf(sentences);
+            problems = List.copyOf(problems);
         }
     }
 
@@ -45,12 +47,15 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
         List<WantedNames.AddressName> names = new ArrayList<>();
         names.add(named(written(group.name()), primary(group), group));
         names.add(named(read(group.name()), readers(group), group));
-        List<String> sentences = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         for (String member : group.members().keySet()) {
             if (addressesOf(group, member).isEmpty()) {
-                sentences.add(member + ": no DNS name can lead to "
-                        + group.hostsOf(member).first()
-                        + " ('address' in its agent's settings must have an IP address)");
+                problems.add(Problem.warning(
+                                ProblemCode.MEMBER_WITHOUT_IP_ADDRESS,
+                                "No DNS record can point to "
+                                        + group.hostsOf(member).first() + ", which is not an IP address.",
+                                "Use an IP address in 'address' in its agent's settings.")
+                        .about(member));
             }
         }
         for (Map.Entry<String, TrafficClass> each : group.names().classes().entrySet()) {
@@ -58,12 +63,11 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
                 case PRIMARY -> primary(group);
                 case REPLICAS -> readers(group);
                 case NOBODY -> new TreeSet<String>();
-                case MEMBERS -> pinned(each, group, sentences);
+                case MEMBERS -> pinned(each, group, problems);
             };
             names.add(named(each.getKey(), members, group));
         }
-        return new Reading(
-                new WantedNames(group.name(), group.namesEpoch(), epochName(group.name()), names), sentences);
+        return new Reading(new WantedNames(group.name(), group.namesEpoch(), epochName(group.name()), names), problems);
     }
 
     /**
@@ -153,31 +157,38 @@ public record WantedNamesOfGroup(String writeName, String readName, int ttlSecon
                 .toList();
     }
 
-    private static SortedSet<String> pinned(Map.Entry<String, TrafficClass> each, Group group, List<String> sentences) {
+    private static SortedSet<String> pinned(Map.Entry<String, TrafficClass> each, Group group, List<Problem> problems) {
         TrafficClass trafficClass = each.getValue();
         TreeSet<String> well = new TreeSet<>(trafficClass.pins());
         well.retainAll(group.names().serving().well());
         if (!well.isEmpty()) {
             return well;
         }
-        String unwell = "traffic class " + each.getKey() + " is pinned to " + String.join(", ", trafficClass.pins())
-                + ", of which "
-                + (trafficClass.pins().size() == 1 ? "it isn't known that it is well" : "none is known to be well");
+        String unwell = "Traffic class " + each.getKey() + " is pinned to " + String.join(", ", trafficClass.pins())
+                + (trafficClass.pins().size() == 1 ? ", which is not" : ", none of which is")
+                + " known to be healthy. ";
         if (trafficClass.fallBack() == TrafficClass.FallBack.NONE) {
-            sentences.add(unwell + "; it stays there: its rule lets it fall back to nobody");
+            problems.add(unhealthyClass(unwell + "It stays there, because it has no fallback."));
             return trafficClass.pins();
         }
         SortedSet<String> replicas = group.wellReplicas();
         if (!replicas.isEmpty()) {
-            sentences.add(unwell + "; it has fallen back to " + String.join(", ", replicas));
+            problems.add(unhealthyClass(unwell + "It has fallen back to " + String.join(", ", replicas) + "."));
             return replicas;
         }
         if (trafficClass.fallBack() == TrafficClass.FallBack.ANY) {
-            sentences.add(unwell + "; it has fallen back to " + group.primary() + ", the primary");
+            problems.add(unhealthyClass(unwell + "It has fallen back to " + group.primary() + ", the primary."));
             return primary(group);
         }
-        sentences.add(unwell + "; it stays there: there is no healthy replica to fall back to");
+        problems.add(unhealthyClass(unwell + "It stays there, because there is no healthy replica to fall back to."));
         return trafficClass.pins();
+    }
+
+    private static Problem unhealthyClass(String message) {
+        return Problem.warning(
+                ProblemCode.TRAFFIC_CLASS_UNHEALTHY,
+                message,
+                "Restore a pinned member, or pin the class to another one.");
     }
 
     private WantedNames.AddressName named(String name, SortedSet<String> members, Group group) {

@@ -21,6 +21,8 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointShares;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.RecordsByHand;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,7 +59,7 @@ public final class ZoneOfState {
     private final TreeMap<String, SortedSet<String>> namesOf = new TreeMap<>();
 
     /** By group, why its names can't stand in a zone. */
-    private final TreeMap<String, String> problems = new TreeMap<>();
+    private final TreeMap<String, Problem> problems = new TreeMap<>();
 
     private SortedSet<String> byHand = new TreeSet<>();
 
@@ -189,7 +191,7 @@ public final class ZoneOfState {
     }
 
     /** By group, why its names can't stand in the zone; as of the last state. */
-    public SortedMap<String, String> problems() {
+    public SortedMap<String, Problem> problems() {
         return Collections.unmodifiableSortedMap(new TreeMap<>(problems));
     }
 
@@ -242,7 +244,12 @@ public final class ZoneOfState {
     private void put(String group, SortedMap<String, List<RecordSet>> sets, ZoneContents.Builder next) {
         String problem = problem(sets);
         if (problem != null) {
-            problems.put(group, "its names can't stand in the zone: " + problem);
+            problems.put(
+                    group,
+                    Problem.warning(
+                            ProblemCode.DNS_NAME_INVALID,
+                            Problem.sentence("The group's DNS records are not valid in the zone: " + problem),
+                            "Shorten or correct the name of the group or traffic class, or the name templates."));
             return;
         }
         problems.remove(group);

@@ -25,6 +25,8 @@ import org.haarbiter.master.names.OwnZone;
 import org.haarbiter.master.sentinel.SentinelSettings;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -155,8 +157,9 @@ class MasterSettingsTest {
     @Test
     void whoMayAskWhereServersAreIsTold() throws IOException {
         assertThat(MasterNode.whoMayAskSentinel(read(ANSWERING, "m1", "")))
-                .contains("whoever reaches the Sentinel port", "sentinel-credentials-file: FILE")
-                .hasSizeLessThan(160);
+                .returns(ProblemCode.ACCESS_UNRESTRICTED, Problem::code)
+                .asString()
+                .contains("sentinel-credentials-file: FILE");
         assertThat(MasterNode.whoMayAskSentinel(read(ANSWERING, "m3", "")))
                 .as("has none")
                 .isNull();

@@ -20,6 +20,8 @@ import org.haarbiter.docs.MetricsPage;
 import org.haarbiter.link.PortLimits;
 import org.haarbiter.link.RefusalsCollector;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -27,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The page of metrics says what a master really exports; alerts and dashboard use nothing that isn't on the page. */
 class MetricsPageTest {
     private static final Path CONF = Path.of("..", "conf");
-    private static final Pattern RUNBOOK = Pattern.compile("runbook_url: \"docs/failures\\.md#([^\"]+)\"");
+    private static final Pattern RUNBOOK = Pattern.compile("runbook_url: \"docs/troubleshooting\\.md#([^\"]+)\"");
     private static final Pattern ALERT = Pattern.compile("- alert: (\\w+)");
 
     /** Knows the collectors themselves. */
@@ -51,6 +53,11 @@ class MetricsPageTest {
                     ((Collector.Describable) collector).describe().get(0);
             rows.add(MetricsPage.row(family.name, family.type, family.help, collector));
         }
+        Collector.MetricFamilySamples problems = new ProblemCollector(
+                        () -> null, () -> List.of(Problem.warning(ProblemCode.AUDIT_LOG_UNWRITABLE, "It is full.", "")))
+                .collect()
+                .get(0);
+        rows.add(MetricsPage.row(problems.name, problems.type, problems.help, problems));
         MetricsPage.check("## Master", rows);
     }
 
@@ -89,11 +96,11 @@ class MetricsPageTest {
     void eachAlertLeadsToAnEntryOfTheFailures() throws IOException {
         String rules = Files.readString(CONF.resolve("prometheus/rules.yml"));
         TreeSet<String> entries = new TreeSet<>();
-        for (String line : Files.readAllLines(Path.of("..", "docs", "failures.md"))) {
+        for (String line : Files.readAllLines(Path.of("..", "docs", "troubleshooting.md"))) {
             if (line.startsWith("#")) {
                 entries.add(line.replaceFirst("^#+ ", "")
                         .toLowerCase(Locale.ROOT)
-                        .replaceAll("[^a-z0-9 -]", "")
+                        .replaceAll("[^a-z0-9_ -]", "")
                         .replace(' ', '-'));
             }
         }

@@ -10,6 +10,7 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Heartbeat;
+import org.haarbiter.words.Problem;
 import org.junit.jupiter.api.Test;
 
 class MasterLoopTest {
@@ -28,7 +29,7 @@ class MasterLoopTest {
         }
 
         @Override
-        public void refused(Heartbeat heartbeat, String sentence) {}
+        public void refused(Heartbeat heartbeat, Problem problem) {}
 
         @Override
         public void fault(String sentence, Throwable cause) {}

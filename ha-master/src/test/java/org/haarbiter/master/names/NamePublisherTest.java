@@ -19,6 +19,8 @@ import org.haarbiter.dns.WantedNames;
 import org.haarbiter.dns.WantedNames.AddressName;
 import org.haarbiter.dns.memory.MemoryDns;
 import org.haarbiter.dns.memory.MemoryDns.Manner;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -42,7 +44,11 @@ class NamePublisherTest {
 
         dns.behave(Manner.REFUSES);
         await("warned of", () -> !publisher.warnings("orders").isEmpty());
-        assertThat(publisher.warnings("orders")).containsExactly(REFUSAL);
+        assertThat(publisher.warnings("orders"))
+                .singleElement()
+                .returns(ProblemCode.DNS_CHECK_FAILED, Problem::code)
+                .asString()
+                .contains(REFUSAL);
         assertThat(served(1)).isTrue();
 
         dns.behave(Manner.ANSWERS);

@@ -31,6 +31,8 @@ import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 
 class ZoneOfStateTest {
@@ -140,9 +142,12 @@ class ZoneOfStateTest {
         assertThat(zone.problems()).isEmpty();
         assertThat(new WantedNamesOfGroup("{group}-rw", "{group}-ro", 1)
                         .of(Objects.requireNonNull(state.group("orders")))
-                        .sentences())
-                .containsExactly(
-                        "c: no DNS name can lead to db3.example ('address' in its agent's settings must have an IP address)");
+                        .problems())
+                .singleElement()
+                .returns(ProblemCode.MEMBER_WITHOUT_IP_ADDRESS, Problem::code)
+                .returns("c", Problem::subject)
+                .asString()
+                .contains("db3.example");
     }
 
     @Test
@@ -329,7 +334,7 @@ class ZoneOfStateTest {
         String tooLong = "g".repeat(64);
         adopt(tooLong);
         assertThat(zone.problems()).containsOnlyKeys(tooLong);
-        assertThat(zone.problems().get(tooLong)).contains("its names can't stand in the zone: ");
+        assertThat(zone.problems().get(tooLong)).returns(ProblemCode.DNS_NAME_INVALID, Problem::code);
         assertThat(says(adopt("members"), "members-rw")).containsExactly("10.0.0.1");
     }
 

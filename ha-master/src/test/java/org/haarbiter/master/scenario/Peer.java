@@ -2,6 +2,7 @@ package org.haarbiter.master.scenario;
 
 import java.util.List;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.haarbiter.scenario.Line;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.ClusterNode;
@@ -12,10 +13,13 @@ import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
 import org.haarbiter.words.Setup;
+import org.haarbiter.words.Severity;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +30,7 @@ final class Peer {
     static final String SETTINGS =
             "state, detail, restart, agent, site, writable, source, receiving, applying, probed, heard, lag, received, applied,"
                     + " accepted, sealed, fenced, open, attached, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
-                    + " asked, rebuilding, surplus, elected, nodes, obstacle, unreached, refused, purged, reached, lost, empty,"
+                    + " asked, rebuilding, surplus, elected, nodes, obstacle, warning, info, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
 
     private final String group;
@@ -76,7 +80,8 @@ final class Peer {
     private String purged = "";
     private long elected;
     private List<String> nodes = List.of();
-    private List<String> obstacles = List.of();
+    private List<Problem> obstacles = List.of();
+    private List<Problem> problems = List.of();
     private final TreeMap<String, Unreached> unreached = new TreeMap<>();
 
     /** @param name of a member; of one node of a cluster MEMBER/NODE */
@@ -123,6 +128,16 @@ final class Peer {
         if (!members.equals("none")) {
             List.of(members.split(",", -1)).forEach(member -> unreached.put(member, why));
         }
+    }
+
+    /** One problem for each message of a comma-separated list; none for {@code none}. */
+    private static List<Problem> problems(Severity severity, String messages) {
+        return messages.equals("none")
+                ? List.of()
+                : Stream.of(messages.split(",", -1))
+                        .map(message -> new Problem(
+                                ProblemCode.UNSAFE_SERVER_SETTING, severity, "", message.replace('_', ' '), "", ""))
+                        .toList();
     }
 
     void set(Line line, String setting, String value) {
@@ -197,7 +212,9 @@ final class Peer {
             case "promised" -> promised = line.yesOrNo(value, setting);
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
             case "surplus" -> surplus = value.replace('_', ' ');
-            case "obstacle" -> obstacles = value.equals("none") ? List.of() : List.of(value.replace('_', ' '));
+            case "obstacle" -> obstacles = problems(Severity.WARNING, value);
+            case "warning" -> problems = problems(Severity.WARNING, value);
+            case "info" -> problems = problems(Severity.INFO, value);
             case "unreached" -> unreached(value, Unreached.away("connection refused"));
             case "refused" -> unreached(value, Unreached.refused("the account can't log in there"));
             case "purged" -> purged = value;
@@ -323,7 +340,7 @@ final class Peer {
                         peering(),
                         Guard.NONE,
                         node(),
-                        List.of(),
+                        problems,
                         new Fitness(obstacles, unreached, Letters.spell(purged), lostMillis, empty)
                                 .withRefusesReaders(refusesReaders)
                                 .withSetup(setup)));

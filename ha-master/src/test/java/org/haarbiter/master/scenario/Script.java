@@ -12,6 +12,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.admin.MastersView;
 import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.SwitchView;
@@ -59,6 +60,7 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
@@ -397,7 +399,7 @@ final class Script {
                 continue;
             }
             Arbiter arbiter = master.getValue();
-            String problem = arbiter.heard(heartbeat, nanos());
+            Problem problem = arbiter.heard(heartbeat, nanos());
             if (arbiter == leader) {
                 answered = true;
                 if (problem != null) {
@@ -717,10 +719,13 @@ final class Script {
     /** As hactl status shows them. */
     private void problems(Line line) {
         line.atMost(0);
-        new GroupLines()
-                .of(leading(line), FACTS, GROUP, nanos(), wall())
-                .problems()
-                .forEach(this::say);
+        GroupSummary summary = new GroupLines().of(leading(line), FACTS, GROUP, nanos(), wall());
+        say("the group is " + summary.state());
+        summary.problems().forEach(this::say);
+    }
+
+    private void say(Problem problem) {
+        say(problem.severity() + " " + problem + (problem.command().isEmpty() ? "" : " -> " + problem.command()));
     }
 
     /** Prints the outage of each switch as the API reports it, oldest first. */
@@ -851,7 +856,7 @@ final class Script {
                 .names()
                 .forEach(name -> say(name.name() + " -> "
                         + name.addresses().stream().map(hostAt::get).sorted().toList()));
-        reading.sentences().forEach(this::say);
+        reading.problems().forEach(this::say);
     }
 
     private static String member(Member member) {

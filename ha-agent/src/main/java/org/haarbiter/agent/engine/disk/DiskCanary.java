@@ -12,8 +12,9 @@ import java.nio.file.Path;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,9 +42,9 @@ public final class DiskCanary implements AutoCloseable {
 
     private volatile boolean worked;
     private volatile @Nullable String refused;
-    private volatile @Nullable String unavailable;
+    private volatile @Nullable Problem unavailable;
 
-    private volatile @Nullable String asRoot;
+    private volatile @Nullable Problem asRoot;
 
     /** A fault of the disk. */
     public record Trouble(ServerState state, String detail) {}
@@ -76,13 +77,13 @@ public final class DiskCanary implements AutoCloseable {
         return said == null ? null : new Trouble(ServerState.REFUSING, said);
     }
 
-    /** Why the disk can't be watched, as a sentence for an operator; null where it is. */
-    public @Nullable String unavailable() {
+    /** Why the disk can't be watched; null where it is. */
+    public @Nullable Problem unavailable() {
         return unavailable;
     }
 
-    /** A note for an operator if the agent writes as root into the directory of a user who may put links there; null otherwise. */
-    public @Nullable String asRoot() {
+    /** A problem if the agent writes as root into the directory of a user who may put links there; null otherwise. */
+    public @Nullable Problem asRoot() {
         return asRoot;
     }
 
@@ -100,8 +101,10 @@ public final class DiskCanary implements AutoCloseable {
                     UserPrincipal owner = Files.getOwner(directory);
                     asRoot = ServerProcess.ownUser() != 0 || owner.getName().equals("root")
                             ? null
-                            : Sighting.NOTE + "the agent runs as root, and its server as " + owner.getName()
-                                    + ": run it as that user, as its unit does (docs/install.md)";
+                            : Problem.info(
+                                    ProblemCode.AGENT_RUNS_AS_ROOT,
+                                    "The agent runs as root, but its server runs as " + owner.getName() + ".",
+                                    "Run the agent as " + owner.getName() + ", as its systemd unit does.");
                 }
                 long free = store.getUsableSpace();
                 refused = free >= LEAST_FREE_BYTES
@@ -111,18 +114,24 @@ public final class DiskCanary implements AutoCloseable {
             } catch (FileAlreadyExistsException e) {
                 LOG.debug("{} was made by somebody else meanwhile", file);
             } catch (AccessDeniedException | NoSuchFileException e) {
-                unavailable = "watching the disk: not available: the agent can't write " + file + " (" + e
-                        + "): run it as the server's user, and check data-directory";
+                unavailable = unmonitored(e.toString());
             } catch (IOException e) {
                 if (worked) {
                     refused = "the disk of " + directory + " refuses a write of 4 KiB: " + e.getMessage();
                 } else {
-                    unavailable = "watching the disk: not available: " + file + ": " + e.getMessage();
+                    unavailable = unmonitored(String.valueOf(e.getMessage()));
                 }
             }
             beganNanos = 0;
             LockSupport.parkNanos(this, INTERVAL_NANOS);
         }
+    }
+
+    private Problem unmonitored(String error) {
+        return Problem.warning(
+                ProblemCode.DISK_NOT_MONITORED,
+                "The disk is not monitored, because the agent cannot write " + file + ": " + error + ".",
+                "Run the agent as the server's user, and check data-directory.");
     }
 
     /**

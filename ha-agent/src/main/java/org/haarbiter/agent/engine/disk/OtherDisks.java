@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -79,9 +81,9 @@ public final class OtherDisks implements AutoCloseable {
         return null;
     }
 
-    /** The other disk problems, one sentence each. This reads tables of the operating system, so don't call it for every probe. */
-    public List<String> problems() {
-        List<String> found = new ArrayList<>();
+    /** The other disk problems. This reads tables of the operating system, so don't call it for every probe. */
+    public List<Problem> problems() {
+        List<Problem> found = new ArrayList<>();
         // A canary that may not write there, as in a unit with few ReadWritePaths, leaves the room to be looked at.
         canaries.forEach((directory, canary) -> {
             if (canary.unavailable() != null) {
@@ -92,10 +94,11 @@ public final class OtherDisks implements AutoCloseable {
         return found;
     }
 
-    private static void look(Path directory, List<String> found) {
+    private static void look(Path directory, List<Problem> found) {
         try {
             if (Files.getFileStore(directory).getUsableSpace() < LEAST_FREE_BYTES) {
-                found.add("the disk of " + directory + " is full: make room");
+                found.add(Problem.warning(
+                        ProblemCode.DISK_FULL, "The disk of " + directory + " is full.", "Free space on that disk."));
             }
         } catch (IOException e) {
             LOG.debug("looking how much room {} has", directory, e);

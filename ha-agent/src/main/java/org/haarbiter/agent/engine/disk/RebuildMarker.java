@@ -7,6 +7,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,18 +67,30 @@ public final class RebuildMarker {
         return present != null && present.donor().equals(RESET);
     }
 
-    /** Why the server's data can't be trusted, as a sentence for an operator; null where it can. */
-    public @Nullable String sentence() {
+    /**
+     * Why the server's data cannot be trusted; null if it can.
+     *
+     * @param running true while this agent is rebuilding the server
+     */
+    public @Nullable Problem problem(boolean running) {
+        if (running) {
+            return Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, "A rebuild of this server is in progress.", "");
+        }
         Note present = note;
         if (logReset()) {
-            return "its log was reset while it took writes, so its transactions have the numbers of others: its data must be replaced"
-                    + " by a copy, by hactl rebuild (" + file + " says so)";
+            return Problem.warning(
+                    ProblemCode.REBUILD_REQUIRED,
+                    "The server's log was reset while it was writable, so its transactions reuse the numbers of others (recorded in "
+                            + file + ").",
+                    "Replace its data with hactl rebuild.");
         }
         return present == null
                 ? null
-                : "its data isn't whole: a rebuild from " + present.donor()
-                        + " began and hasn't succeeded yet; where it doesn't go on, ask for a rebuild again (" + file
-                        + " says so)";
+                : Problem.warning(
+                        ProblemCode.REBUILD_INCOMPLETE,
+                        "The server's data is incomplete: a rebuild from " + present.donor()
+                                + " started and has not succeeded yet (recorded in " + file + ").",
+                        "If the rebuild does not resume, run hactl rebuild again.");
     }
 
     /** Writes the marker for a rebuild from this donor. The marker is on disk when the call ends. */

@@ -11,6 +11,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.http.Rest;
 import org.haarbiter.http.RestProblem;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,13 +45,13 @@ final class Comparison {
     private final Thread thread;
     private volatile boolean stopped;
     private volatile boolean passed;
-    private volatile String progress;
+    private volatile Problem progress;
 
     Comparison(ElasticsearchSettings settings, Rest rest, Endpoint primary) {
         this.settings = settings;
         this.rest = rest.upTo(MOST_BYTES);
         this.primary = primary;
-        this.progress = "it isn't promoted by itself before it was compared with the primary at " + primary;
+        this.progress = unverified("The comparison is starting.", "");
         this.thread = new Thread(this::run, "compare-with-primary");
         thread.setDaemon(true);
         thread.start();
@@ -63,9 +65,17 @@ final class Comparison {
         return passed;
     }
 
-    /** The comparison's progress, as a sentence for an operator. */
-    String progress() {
+    /** The comparison's progress. */
+    Problem progress() {
         return progress;
+    }
+
+    private Problem unverified(String status, String remedy) {
+        return Problem.warning(
+                ProblemCode.ES_DATA_NOT_VERIFIED,
+                "This cluster is not promoted automatically until its data matches the primary at " + primary + ". "
+                        + status,
+                remedy);
     }
 
     void stop() {
@@ -92,8 +102,9 @@ final class Comparison {
                         SAMPLE);
                 return;
             }
-            progress =
-                    "it isn't promoted by itself before it holds what the primary at " + primary + " does: " + differs;
+            progress = unverified(
+                    "The last comparison failed: " + differs + ".",
+                    "If this persists, fix the difference or check the stream's consumer.");
             LockSupport.parkNanos(AGAIN_NANOS);
         }
     }
@@ -117,8 +128,7 @@ final class Comparison {
         }
         int done = 0;
         for (String index : indices) {
-            progress = "it is being compared with the primary at " + primary + ": index " + (done + 1) + " of "
-                    + indices.size() + ", " + index;
+            progress = unverified("Comparing index " + (done + 1) + " of " + indices.size() + ", " + index + ".", "");
             String differs = difference(index);
             if (!differs.isEmpty()) {
                 return differs;

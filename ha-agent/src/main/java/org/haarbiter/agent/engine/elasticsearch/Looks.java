@@ -23,6 +23,8 @@ import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
@@ -264,7 +266,7 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         }
         ServerState state = ServerState.RUNNING;
         String detail = "";
-        List<String> problems = new ArrayList<>(upkeep.problems());
+        List<Problem> problems = new ArrayList<>(upkeep.problems());
         boolean takesWrites = !open.isEmpty() && !now.readOnly() && now.recovered();
         TreeSet<String> served = Cluster.behind(settings.aliases(), present);
         // A cluster that somebody had made read-only before any agent knew it can't be given an incarnation.
@@ -272,26 +274,31 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         if (!now.recovered() || !known) {
             state = ServerState.STARTING;
             detail = !now.stopped().isEmpty()
-                    ? stopped(now)
+                    ? detail(stopped(now))
                     : primaries == 0 ? "its shards aren't there yet" : "its agent is making itself known";
         } else {
-            List<String> refusals = refusals(now, served, takesWrites);
+            List<Problem> refusals = refusals(now, served, takesWrites);
             List<String> troubles = new ArrayList<>(withoutNode(missing));
             // Under the arbiter's own order neither Elasticsearch nor a person can take them back: it must be let in
             // first.
-            (now.readOnly() ? problems : troubles).addAll(refusals);
+            if (now.readOnly()) {
+                problems.addAll(refusals);
+            } else {
+                refusals.forEach(refusal -> troubles.add(detail(refusal)));
+            }
             detail = String.join("; ", troubles);
             state = detail.isEmpty() ? ServerState.RUNNING : ServerState.REFUSING;
         }
         watched.told(takesWrites);
         long heard = checkpoints.heardMillis(nanos);
         if (!takesWrites && !now.readOnly() && (heard < 0 || heard > STREAM_PATIENCE_MILLIS)) {
-            problems.add(
+            problems.add(Problem.warning(
+                    ProblemCode.ES_CHECKPOINT_STALE,
                     heard < 0
-                            ? "the stream's consumer has written no checkpoint into " + settings.checkpointIndex()
-                            : "the stream's consumer hasn't written its checkpoint into " + settings.checkpointIndex()
-                                    + " for " + heard + " ms (must be at least each " + STREAM_PATIENCE_MILLIS
-                                    + " ms)");
+                            ? "The stream's consumer has written no checkpoint to " + settings.checkpointIndex() + "."
+                            : "The stream's consumer has not written a checkpoint to " + settings.checkpointIndex()
+                                    + " for " + heard + " ms (the limit is " + STREAM_PATIENCE_MILLIS + " ms).",
+                    "Start the consumer, or check its log."));
         }
         return observation(node, now, state, detail, takesWrites, problems)
                 .withFitness(Fitness.UNKNOWN
@@ -307,16 +314,23 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
                         + " (GET _cluster/allocation/explain says why)");
     }
 
-    private static String stopped(Cluster now) {
-        return "it refuses every write by order: " + now.stopped() + " (PUT _cluster/settings with null for "
-                + Cluster.READ_ONLY_ALLOW_DELETE + " takes that back)";
+    /** A problem as the evidence for the server's state. */
+    private static String detail(Problem problem) {
+        return problem.message() + " " + problem.remedy();
+    }
+
+    private static Problem stopped(Cluster now) {
+        return Problem.warning(
+                ProblemCode.ES_INDEX_BLOCKED,
+                "A cluster block rejects all writes: " + now.stopped() + ".",
+                "Run PUT _cluster/settings with null for " + Cluster.READ_ONLY_ALLOW_DELETE + ".");
     }
 
     /** The reasons why indices refuse writes, other than missing shards and the agents' own write block. */
-    private List<String> refusals(Cluster now, TreeSet<String> served, boolean open) {
+    private List<Problem> refusals(Cluster now, TreeSet<String> served, boolean open) {
         TreeSet<String> ours = new TreeSet<>(served);
         ours.add(settings.checkpointIndex());
-        List<String> refusals = new ArrayList<>();
+        List<Problem> refusals = new ArrayList<>();
         if (!now.stopped().isEmpty()) {
             refusals.add(stopped(now));
         }
@@ -324,21 +338,25 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         flooded.retainAll(ours);
         String disk = upkeep.fullestDisk(!flooded.isEmpty());
         if (!flooded.isEmpty()) {
-            refusals.add("a disk has passed the flood-stage watermark, so " + flooded + " take no writes" + disk
-                    + ": make room there, and Elasticsearch takes writes again by itself"
-                    + (open ? " (meanwhile clients can be brought to another cluster, by a promotion)" : ""));
+            refusals.add(Problem.warning(
+                    ProblemCode.DISK_FULL,
+                    "A disk has passed the flood-stage watermark, so " + flooded + " reject writes" + disk + ".",
+                    "Free space on that disk; Elasticsearch then accepts writes again."
+                            + (open ? " Meanwhile hactl promote can move the clients to another cluster." : "")));
         }
         now.blocked().forEach((index, block) -> {
             if (ours.contains(index)) {
-                refusals.add("index " + index + " refuses clients by order: " + block + " (PUT " + index
-                        + "/_settings with null for it under index.blocks takes that back)");
+                refusals.add(Problem.warning(
+                        ProblemCode.ES_INDEX_BLOCKED,
+                        "Index " + index + " has a block: " + block + ".",
+                        "Run PUT " + index + "/_settings with null for that block under index.blocks."));
             }
         });
         return refusals;
     }
 
     private Observation observation(
-            Attached node, Cluster now, ServerState state, String detail, boolean writable, List<String> problems) {
+            Attached node, Cluster now, ServerState state, String detail, boolean writable, List<Problem> problems) {
         long nanos = System.nanoTime();
         long heard = checkpoints.heardMillis(nanos);
         boolean fed = heard >= 0 && heard <= STREAM_PATIENCE_MILLIS;

@@ -20,6 +20,8 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.http.Rest;
 import org.haarbiter.http.RestProblem;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,8 +47,8 @@ final class Upkeep implements AutoCloseable {
     private final AtomicBoolean busy = new AtomicBoolean();
     private final Map<String, Endpoint> addresses = new ConcurrentHashMap<>();
     private volatile List<String> partitions = List.of();
-    private volatile List<String> problems = List.of();
-    private volatile List<String> obstacles = List.of();
+    private volatile List<Problem> problems = List.of();
+    private volatile List<Problem> obstacles = List.of();
     private volatile List<String> figures = List.of();
     private volatile @Nullable Comparison comparison;
     private volatile boolean shardsMissing;
@@ -87,18 +89,18 @@ final class Upkeep implements AutoCloseable {
     }
 
     /** The problems that the newest check has found. */
-    List<String> problems() {
+    List<Problem> problems() {
         Comparison running = comparison;
         if (running == null || running.passed()) {
             return problems;
         }
-        List<String> all = new ArrayList<>(problems);
+        List<Problem> all = new ArrayList<>(problems);
         all.add(running.progress());
         return all;
     }
 
     /** The reasons why the cluster mustn't be promoted automatically, from the newest check. */
-    List<String> obstacles() {
+    List<Problem> obstacles() {
         return obstacles;
     }
 
@@ -191,7 +193,7 @@ final class Upkeep implements AutoCloseable {
         if (diskFull) {
             fullestDisk = diskWithLeastRoom();
         }
-        List<String> found = new ArrayList<>();
+        List<Problem> found = new ArrayList<>();
         JsonNode own =
                 ask("GET", "/_nodes?timeout=1s&flat_settings=true&filter_path=nodes.*.name,nodes.*.settings", "");
         own.path("nodes").properties().forEach(node -> {
@@ -200,9 +202,10 @@ final class Upkeep implements AutoCloseable {
                     .path(Cluster.INITIAL_RECOVERIES)
                     .asText("");
             if (!said.equals("0")) {
-                found.add("node " + node.getValue().path("name").asText(node.getKey())
-                        + " doesn't start fenced: write " + Cluster.INITIAL_RECOVERIES
-                        + ": 0 into its elasticsearch.yml");
+                found.add(Problem.warning(
+                        ProblemCode.STARTS_WRITABLE,
+                        "Node " + node.getValue().path("name").asText(node.getKey()) + " does not start fenced.",
+                        "Write '" + Cluster.INITIAL_RECOVERIES + ": 0' into its elasticsearch.yml."));
             }
         });
         JsonNode aliases = ask("GET", aliasPath(settings), "");
@@ -210,22 +213,25 @@ final class Upkeep implements AutoCloseable {
         aliases.forEach(index -> index.path("aliases").fieldNames().forEachRemaining(known::add));
         for (String alias : settings.aliases()) {
             if (!known.contains(alias)) {
-                found.add("there is no alias " + alias
-                        + " (must be the name through which clients write): POST _aliases");
+                found.add(Problem.warning(
+                        ProblemCode.ES_ALIAS_MISSING,
+                        "The alias " + alias + ", through which clients must write, does not exist.",
+                        "Create it with POST _aliases, or correct server.aliases in the agent's settings."));
             }
         }
         allocation(found);
-        String ends = CertificateEnd.problem(
+        Problem ends = CertificateEnd.problem(
                 rest.certificateEnd(settings.address()),
                 Instant.now(),
-                "renew the file of xpack.security.http.ssl.certificate; nodes read it again by themselves");
+                "Renew the file of xpack.security.http.ssl.certificate. Nodes reload it automatically.");
         if (ends != null) {
             found.add(ends);
         }
         if (settings.proving() && settings.user() != null && settings.ca() == null) {
-            found.add(
-                    "the agent sends its password in the clear, also to the group's other clusters: let all nodes speak HTTPS, and"
-                            + " write 'ca-file: FILE' below 'server' in the agents' settings");
+            found.add(Problem.warning(
+                    ProblemCode.CONNECTION_NOT_SECURE,
+                    "The agent sends its password unencrypted, also to the group's other clusters.",
+                    "Enable HTTPS on all nodes, and set server.ca-file in the agents' settings."));
         }
         // First, since without its partitions the cluster has no position, and nobody promotes it.
         obstacles = forgetfulIndices();
@@ -235,20 +241,22 @@ final class Upkeep implements AutoCloseable {
     }
 
     /** Reports restricted shard allocation. A rolling restart may leave it behind, and it shows only when nodes are lost. */
-    private void allocation(List<String> found) throws RestProblem {
+    private void allocation(List<Problem> found) throws RestProblem {
         JsonNode all = ask("GET", "/_cluster/settings?flat_settings=true&filter_path=persistent,transient", "");
         for (String kind : List.of("transient", "persistent")) {
             String enabled = all.path(kind).path(ALLOCATION).asText("all");
             if (!enabled.equals("all")) {
-                found.add(ALLOCATION + " is " + enabled
-                        + " (must be all, as it is by itself): what a lost node held isn't copied"
-                        + " anew: PUT _cluster/settings {\"" + kind + "\":{\"" + ALLOCATION + "\":null}}");
+                found.add(Problem.warning(
+                        ProblemCode.UNSAFE_SERVER_SETTING,
+                        ALLOCATION + " is " + enabled
+                                + " (must be all). The shards of a lost node would not be reallocated.",
+                        "Run PUT _cluster/settings {\"" + kind + "\":{\"" + ALLOCATION + "\":null}} on this cluster."));
             }
         }
     }
 
-    /** One sentence for each index that loses acknowledged writes in a crash, though the checkpoint says that they are applied. */
-    private List<String> forgetfulIndices() throws RestProblem {
+    /** One problem for each index that loses acknowledged writes in a crash, though the checkpoint says that they are applied. */
+    private List<Problem> forgetfulIndices() throws RestProblem {
         JsonNode all;
         try {
             all = ask(
@@ -260,22 +268,28 @@ final class Upkeep implements AutoCloseable {
             if (e.status() != FORBIDDEN) {
                 throw e;
             }
-            return List.of("the agent may not read " + DURABILITY + " of its indices: " + e.getMessage());
+            return List.of(Problem.warning(
+                    ProblemCode.MISSING_PRIVILEGES,
+                    "The agent may not read " + DURABILITY + " of its indices: " + e.getMessage() + ".",
+                    "Grant the agent's role the privileges that elasticsearch.md lists."));
         }
-        List<String> found = new ArrayList<>();
+        List<Problem> found = new ArrayList<>();
         all.properties().forEach(index -> {
             String now = index.getValue().path("settings").path(DURABILITY).asText("request");
             if (!now.equalsIgnoreCase("request")) {
-                found.add("index " + index.getKey() + ": " + DURABILITY + " is " + now
-                        + " (must be request, or a crash loses acknowledged writes): PUT " + index.getKey()
-                        + "/_settings {\"" + DURABILITY + "\":\"request\"}");
+                found.add(Problem.warning(
+                        ProblemCode.UNSAFE_SERVER_SETTING,
+                        DURABILITY + " of index " + index.getKey() + " is " + now
+                                + " (must be request). A crash would lose acknowledged writes.",
+                        "Run PUT " + index.getKey() + "/_settings {\"" + DURABILITY
+                                + "\":\"request\"} on this cluster."));
             }
         });
         return List.copyOf(found);
     }
 
     /** The counts of each index behind the aliases, which can be compared with another cluster's. */
-    private List<String> figuresOf(JsonNode aliases, List<String> found) {
+    private List<String> figuresOf(JsonNode aliases, List<Problem> found) {
         TreeSet<String> indices = Cluster.behind(settings.aliases(), aliases);
         if (indices.isEmpty()) {
             return List.of();
@@ -289,7 +303,10 @@ final class Upkeep implements AutoCloseable {
                             + "indices.*.shards.*.routing.primary,indices.*.shards.*.seq_no",
                     "");
         } catch (RestProblem e) {
-            found.add("what its indices hold isn't known: " + e.getMessage());
+            found.add(Problem.warning(
+                    ProblemCode.ES_INDEX_STATS_UNAVAILABLE,
+                    "The agent cannot read the statistics of the indices: " + e.getMessage() + ".",
+                    "Check the cluster's health and the privileges of the agent's role."));
             return List.of();
         }
         String counted = " (counted at " + Instant.now().truncatedTo(ChronoUnit.SECONDS) + ")";
@@ -374,7 +391,7 @@ final class Upkeep implements AutoCloseable {
         return found;
     }
 
-    private List<String> partitionsThere(List<String> found) {
+    private List<String> partitionsThere(List<Problem> found) {
         try {
             JsonNode hits = ask(
                     "GET",
@@ -385,8 +402,11 @@ final class Upkeep implements AutoCloseable {
             hits.at("/hits/hits").forEach(hit -> ids.add(hit.path("_id").toString()));
             return List.copyOf(ids);
         } catch (RestProblem e) {
-            found.add("the checkpoints of the stream can't be read from " + settings.checkpointIndex() + ": "
-                    + e.getMessage());
+            found.add(Problem.warning(
+                    ProblemCode.ES_CHECKPOINT_UNREADABLE,
+                    "The agent cannot read the stream's checkpoints from " + settings.checkpointIndex() + ": "
+                            + e.getMessage() + ".",
+                    "Check that the index exists and that the agent's role may read it."));
             return partitions;
         }
     }

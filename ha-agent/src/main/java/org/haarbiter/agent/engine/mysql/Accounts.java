@@ -3,8 +3,9 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Setup;
-import org.haarbiter.words.Sighting;
 
 /**
  * The accounts of a MySQL or MariaDB server. Accounts are replicated, but a replica lacks one that was created without logging, or
@@ -22,12 +23,10 @@ final class Accounts {
     private static final List<String> OWN = List.of(
             "root", "mysql", "mysql.infoschema", "mysql.session", "mysql.sys", "mariadb.sys", "debian-sys-maint");
 
-    /** The privileges that no application may have, and their effect. */
+    /** The privileges that no application may have. */
     private final List<String> strong;
 
-    private final String effect;
-
-    private final List<String> problems = new ArrayList<>();
+    private final List<Problem> problems = new ArrayList<>();
     private String kind = "";
     private boolean seesOthers;
     private final TreeMap<String, String> digests = new TreeMap<>();
@@ -61,8 +60,6 @@ final class Accounts {
         this.user = settings.agent().user();
         this.replicationUser = settings.replication().user();
         this.strong = mariadb ? List.of("READ_ONLY ADMIN") : List.of("SUPER", "CONNECTION_ADMIN");
-        // Nobody writes on a super_read_only server, but with SUPER one may open it.
-        this.effect = mariadb ? "%s writes on a fenced server" : Sighting.NOTE + "%s can get past a fence";
     }
 
     /** The query for the accounts' rights; its result goes to {@link #read}. A digest of rights doesn't depend on their order. */
@@ -89,7 +86,7 @@ final class Accounts {
                 continue;
             }
             if (!rows.text(i, 2).isEmpty()) {
-                problems.add(effect.replace("%s", account) + ": REVOKE " + rows.text(i, 2) + " ON *.* FROM " + account);
+                problems.add(bypassesFence(account, rows.text(i, 2)));
             }
             if (LOCAL.contains(host)) {
                 local.merge(name, host, (one, other) -> one + "+" + other);
@@ -98,10 +95,20 @@ final class Accounts {
             }
         }
         if (!seesOthers) {
-            problems.add(Sighting.NOTE
-                    + "it can't be seen who passes a fence, nor which accounts a replica lacks: GRANT SELECT ON mysql.* TO "
-                    + SqlEngine.quoted(user) + "@'localhost'");
+            problems.add(Problem.info(
+                    ProblemCode.MISSING_PRIVILEGES,
+                    "The agent cannot see which accounts bypass a fence or are missing on a replica.",
+                    "Run: GRANT SELECT ON mysql.* TO " + SqlEngine.quoted(user) + "@'localhost'"));
         }
+    }
+
+    private Problem bypassesFence(String account, String privileges) {
+        String remedy = "Run: REVOKE " + privileges + " ON *.* FROM " + account;
+        // No account writes on a super_read_only server, but one with SUPER may open it.
+        return mariadb
+                ? Problem.warning(
+                        ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can write on a fenced server.", remedy)
+                : Problem.info(ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can bypass a fence.", remedy);
     }
 
     /**
@@ -164,9 +171,11 @@ final class Accounts {
             digests.computeIfPresent(Grantee.of(rows.text(i, 0)).toString(), (account, digest) -> digest + more);
         }
         if (!results.get(1).text(0, 0).equals("0")) {
-            problems.add("after a switch replicas may be refused, since their account is limited: ALTER USER "
-                    + SqlEngine.quoted(replicationUser)
-                    + "@'%' WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_QUERIES_PER_HOUR 0");
+            problems.add(Problem.warning(
+                    ProblemCode.REPLICATION_ACCOUNT_LIMITED,
+                    "The replication account has resource limits, so replicas may be rejected after a switch.",
+                    "Run: ALTER USER " + SqlEngine.quoted(replicationUser)
+                            + "@'%' WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_QUERIES_PER_HOUR 0"));
         }
         for (Rows installed : results.subList(2, results.size())) {
             for (int i = 0; i < installed.size(); i++) {
@@ -183,7 +192,7 @@ final class Accounts {
         return seesOthers;
     }
 
-    List<String> problems() {
+    List<Problem> problems() {
         return problems;
     }
 

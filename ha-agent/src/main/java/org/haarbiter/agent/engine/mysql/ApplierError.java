@@ -1,6 +1,8 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.util.regex.Pattern;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,7 +25,7 @@ final class ApplierError {
 
     private long sinceNanos;
     private long seenNanos;
-    private String sentence = "";
+    private @Nullable Problem problem;
 
     /**
      * Takes in a probe of replication.
@@ -31,22 +33,25 @@ final class ApplierError {
      * @return why the server can't apply what it has received; null if it can, or if the error has only just appeared
      */
     @Nullable
-    String lasting(@Nullable Replication now, String start, long nanos) {
+    Problem lasting(@Nullable Replication now, String start, long nanos) {
         if (now == null || now.source() == null) {
-            sentence = "";
+            problem = null;
             return null;
         }
         if (now.applierErrno() != 0) {
-            if (sentence.isEmpty()) {
+            if (problem == null) {
                 sinceNanos = nanos;
             }
             seenNanos = nanos;
-            sentence = "it can't apply what it received: error " + now.applierErrno() + ": "
-                    + essence(now.applierError()) + ": mend it and " + start + ", or " + Findings.REBUILD;
+            problem = Problem.warning(
+                    ProblemCode.APPLIER_ERROR,
+                    "The applier thread stopped with error " + now.applierErrno() + " (" + essence(now.applierError())
+                            + ").",
+                    "Fix the cause and run " + start + ", or " + Findings.REBUILD);
         } else if (nanos - seenNanos >= GONE_NANOS) {
-            sentence = "";
+            problem = null;
         }
-        return sentence.isEmpty() || nanos - sinceNanos < LASTS_NANOS ? null : sentence;
+        return nanos - sinceNanos < LASTS_NANOS ? null : problem;
     }
 
     /** The error's text, without the statement in which it happened. */

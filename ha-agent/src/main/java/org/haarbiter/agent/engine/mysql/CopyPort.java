@@ -23,6 +23,8 @@ import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.link.PortLimits;
 import org.haarbiter.link.Tls;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,7 +60,7 @@ final class CopyPort implements AutoCloseable {
     private final Thread listener = new Thread(this::run, "copy-port");
     private final Thread watcher = new Thread(this::watch, "copy-watch");
     private volatile boolean closed;
-    private volatile @Nullable String unavailable;
+    private volatile @Nullable Problem unavailable;
     private volatile @Nullable ServerSocket listening;
     private volatile @Nullable Copy current;
 
@@ -111,7 +113,7 @@ final class CopyPort implements AutoCloseable {
 
     /** The reason why no member can get a copy, as a sentence for an operator; null if copies are available. */
     @Nullable
-    String unavailable() {
+    Problem unavailable() {
         return unavailable;
     }
 
@@ -134,10 +136,12 @@ final class CopyPort implements AutoCloseable {
                 }
             } catch (IOException e) {
                 if (!closed) {
-                    unavailable = "no member can be rebuilt from this one: the agent can't listen on "
-                            + settings.address().host() + ":"
-                            + settings.rebuild().copyPort() + " ("
-                            + e.getMessage() + "): check copy-port";
+                    unavailable = Problem.warning(
+                            ProblemCode.COPY_PORT_UNAVAILABLE,
+                            "No member can be rebuilt from this one, because the agent cannot listen on "
+                                    + settings.address().host() + ":"
+                                    + settings.rebuild().copyPort() + " (" + e.getMessage() + ").",
+                            "Check server.copy-port in the agent's settings.");
                     LOG.warn("{}", unavailable);
                     LockSupport.parkNanos(this, RETRY_NANOS);
                 }

@@ -1,6 +1,8 @@
 package org.haarbiter.agent.engine.mysql;
 
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,8 +39,11 @@ final class Events {
     /** Reports the events that don't run on an open primary. */
     static void judge(Rows events, Findings found) {
         if (!events.isEmpty()) {
-            found.problem((events.size() == 1 ? "an event doesn't" : events.size() + " events don't") + " run here: "
-                    + enabling(events, 0));
+            found.problem(Problem.warning(
+                    ProblemCode.EVENTS_NOT_RUNNING,
+                    (events.size() == 1 ? "A scheduled event is" : events.size() + " scheduled events are")
+                            + " still disabled on the primary.",
+                    "Run: " + enabling(events, 0)));
         }
     }
 
@@ -49,8 +54,10 @@ final class Events {
     static void judgeScheduler(Rows wanted, Findings found) {
         long events = wanted.number(0, "COUNT(*)", 0);
         if (events > 0) {
-            found.problem("event_scheduler is OFF, and " + events
-                    + " event(s) wouldn't run on this server as the primary: SET PERSIST event_scheduler=ON");
+            found.problem(Problem.warning(
+                    ProblemCode.EVENTS_NOT_RUNNING,
+                    "event_scheduler is OFF, so " + events + " event(s) would not run with this server as the primary.",
+                    "Run: SET PERSIST event_scheduler=ON"));
         }
     }
 

@@ -2,54 +2,63 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
-/** The faults found in a server, each as a sentence with its remedy. */
+/** The problems and promotion blockers found in one check of a server. */
 final class Findings {
-    static final String REMOVE = ": remove it from the configuration file and restart the server";
+    /** The remedy for a setting that only a restart clears. */
+    static final String REMOVE = "Remove it from the configuration file and restart the server.";
 
-    /**
-     * The remedy for an active replica whose data differs from its primary's; hactl says how the replica comes back. Put it last in a
-     * sentence: a list that shortens a sentence keeps the bracketed text at its end.
-     */
-    static final String REBUILD = "take it out (hactl fence GROUP MEMBER --reason ...)"
-            + " and rebuild it (hactl rebuild GROUP MEMBER --no-wait --reason ...)";
+    /** The steps that repair a running replica whose data differs from its primary's, to complete a sentence. */
+    static final String REBUILD =
+            "take the member out of service with 'hactl fence', and rebuild it with 'hactl rebuild' and --no-wait.";
 
-    /** Longer values are cut: a sentence is one line. */
+    /** Longer values are cut: a message is one line. */
     private static final int LONGEST_VALUE = 30;
 
-    private final List<String> obstacles = new ArrayList<>();
-    private final List<String> problems = new ArrayList<>();
+    private final List<Problem> obstacles = new ArrayList<>();
+    private final List<Problem> problems = new ArrayList<>();
     private boolean lastChoice;
     private boolean refusesReaders;
 
     /** Adds a fault that keeps the server from doing a primary's work. */
-    void obstacle(String sentence) {
-        obstacles.add(sentence);
+    void obstacle(Problem problem) {
+        obstacles.add(problem);
     }
 
     /** Adds a fault with which the server can still be a primary. */
-    void problem(String sentence) {
-        problems.add(sentence);
+    void problem(Problem problem) {
+        problems.add(problem);
     }
 
     /**
      * Notes that the server applies changes late on purpose. Its agent can remove the delay, and does so if no other member could become
      * the primary without a loss.
      */
-    void late(long seconds, String mend) {
-        lastChoice("it applies changes " + seconds + " s late: " + mend);
+    void late(long seconds, String statements) {
+        lastChoice(Problem.warning(
+                ProblemCode.DELAYED_REPLICA,
+                "The replica applies changes " + seconds + " s late.",
+                "To remove the delay, run: " + statements));
     }
 
     /** Marks the server as the last choice: any other member with as much data is the better primary. */
-    void lastChoice(String since) {
+    void lastChoice(Problem cause) {
         lastChoice = true;
-        problems.add("is promoted last, since " + since);
+        problems.add(new Problem(
+                cause.code(),
+                cause.severity(),
+                cause.subject(),
+                cause.message() + " The member is promoted last.",
+                cause.remedy(),
+                cause.command()));
     }
 
     /** Adds a fault because of which no reader should be sent to the server. */
-    void refusesReaders(String sentence) {
+    void refusesReaders(Problem problem) {
         refusesReaders = true;
-        problems.add(sentence);
+        problems.add(problem);
     }
 
     boolean areReadersRefused() {
@@ -60,17 +69,22 @@ final class Findings {
         return lastChoice;
     }
 
-    /** Adds the sentence as an obstacle if the flag is set, otherwise as a problem. */
-    void obstacleIf(boolean obstacle, String sentence) {
-        (obstacle ? obstacles : problems).add(sentence);
+    /** Adds the fault as an obstacle if the flag is set, otherwise as a problem. */
+    void obstacleIf(boolean obstacle, Problem problem) {
+        (obstacle ? obstacles : problems).add(problem);
     }
 
-    List<String> obstacles() {
+    List<Problem> obstacles() {
         return obstacles;
     }
 
-    List<String> problems() {
+    List<Problem> problems() {
         return problems;
+    }
+
+    /** The remedy that adds these options to the server's configuration file. */
+    static String configure(String options) {
+        return "Add " + options + " to the configuration file and restart the server.";
     }
 
     static String shortened(String value) {

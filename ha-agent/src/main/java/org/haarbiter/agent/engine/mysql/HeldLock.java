@@ -2,6 +2,8 @@ package org.haarbiter.agent.engine.mysql;
 
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +28,7 @@ final class HeldLock {
     /** The time since which every probe has found a waiting statement; 0 if none waits. Clients give up, and try again. */
     private long sinceNanos;
 
-    private @Nullable String problem;
+    private @Nullable Problem problem;
 
     HeldLock(String sql) {
         this.sql = sql;
@@ -61,14 +63,16 @@ final class HeldLock {
         }
         problem = sinceNanos == 0 || nanos - sinceNanos < USUAL_NANOS
                 ? null
-                : "no write has come through for " + (nanos - sinceNanos) / 1_000_000_000
-                        + " s, since somebody holds a lock on the whole server: "
-                        + (holder == 0 ? "find its session by SHOW PROCESSLIST, and KILL it" : "KILL " + holder);
+                : Problem.critical(
+                        ProblemCode.GLOBAL_LOCK_HELD,
+                        "No write has completed for " + (nanos - sinceNanos) / 1_000_000_000
+                                + " s, because a session holds a global lock.",
+                        holder == 0 ? "Find the session with SHOW PROCESSLIST and KILL it." : "Run: KILL " + holder);
     }
 
-    /** A sentence for an operator about the held lock; null if there is nothing to report. */
+    /** The problem of the held lock; null if there is nothing to report. */
     @Nullable
-    String problem() {
+    Problem problem() {
         return problem;
     }
 }

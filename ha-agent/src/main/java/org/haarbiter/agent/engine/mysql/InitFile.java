@@ -5,7 +5,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /**
  * A file of statements that the server runs at each start. A file that predates the arbiter may open the server, which after a crash
@@ -26,7 +27,7 @@ final class InitFile {
      *
      * @param named the result of {@link #SQL}
      */
-    static void judge(Rows named, List<String> problems) {
+    static void judge(Rows named, List<Problem> problems) {
         String name = named.text(0, 0);
         if (name.isEmpty()) {
             return;
@@ -35,12 +36,17 @@ final class InitFile {
             String statements = Files.readString(Path.of(named.text(0, 1)).resolve(name));
             if (OPENS.matcher(COMMENT.matcher(statements).replaceAll(" ")).matches()) {
                 problems.add(
-                        "the server doesn't start fenced: remove what sets read_only or offline_mode, or starts replication, from its init_file, "
-                                + name);
+                        Problem.warning(
+                                ProblemCode.STARTS_WRITABLE,
+                                "The server does not start fenced, because its init_file " + name + " opens it.",
+                                "Remove the statements that set read_only or offline_mode, or that start replication, from the file."));
             }
         } catch (IOException e) {
-            problems.add(Sighting.NOTE
-                    + "whether it starts fenced isn't known: let the agent's user read its init_file, " + name);
+            problems.add(Problem.info(
+                    ProblemCode.SERVER_FILE_UNREADABLE,
+                    "It is unknown whether the server starts fenced, because the agent cannot read its init_file "
+                            + name + ".",
+                    "Give the agent's user read permission on the file."));
         }
     }
 }

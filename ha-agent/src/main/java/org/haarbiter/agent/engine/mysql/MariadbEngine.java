@@ -21,6 +21,7 @@ import org.haarbiter.words.DomainGtids;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,7 +106,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     @Nullable
-    String copyProblem() {
+    Problem copyProblem() {
         CopyPort port = copies;
         return port == null ? null : port.unavailable();
     }
@@ -256,7 +257,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    List<String> check(Session session, long deadline) throws SqlProblem {
+    List<Problem> check(Session session, long deadline) throws SqlProblem {
         List<Rows> results = session.run(
                 "SELECT VARIABLE_NAME, GLOBAL_VALUE FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME IN"
                         + " ('GTID_STRICT_MODE','SYNC_BINLOG',"
@@ -265,25 +266,30 @@ public final class MariadbEngine extends SqlEngine {
                         + "SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN FROM information_schema.SYSTEM_VARIABLES WHERE"
                         + " VARIABLE_NAME IN ('READ_ONLY');" + SqlSetup.UNSAVED,
                 deadline);
-        List<String> problems = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         Rows variables = results.get(0);
-        must(problems, variables, "GTID_STRICT_MODE", "ON", "histories that have parted go unnoticed");
-        must(problems, variables, "SYNC_BINLOG", "1", "a crash of the machine loses acknowledged writes");
+        must(problems, variables, "GTID_STRICT_MODE", "ON", "Diverged histories go undetected.");
+        must(problems, variables, "SYNC_BINLOG", "1", "A host crash loses acknowledged writes.");
         must(
                 problems,
                 variables,
                 "INNODB_FLUSH_LOG_AT_TRX_COMMIT",
                 "3",
-                "after a crash it drops what it acknowledged last");
-        must(problems, variables, "SYNC_RELAY_LOG", "1", "a crash of the machine loses what was acknowledged");
+                "After a crash the server discards the last writes that it acknowledged.");
+        must(
+                problems,
+                variables,
+                "SYNC_RELAY_LOG",
+                "1",
+                "A host crash loses transactions that this replica acknowledged.");
         must(
                 problems,
                 variables,
                 "INIT_RPL_ROLE",
                 "SLAVE",
-                "after a crash it keeps writes that the new primary doesn't have, and can't rejoin");
+                "After a crash the server keeps errant transactions and cannot rejoin.");
         if (results.get(1).named("READ_ONLY").equals("COMPILE-TIME")) {
-            problems.add("the server doesn't start fenced: write read_only=ON into its configuration file");
+            problems.add(startsWritable("read_only"));
         }
         addIfAny(problems, SqlSetup.unsaved(results.get(2).text(0, 0)));
         return problems;

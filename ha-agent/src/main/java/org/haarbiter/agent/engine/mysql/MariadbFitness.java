@@ -1,7 +1,8 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.util.List;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /** Finds the settings that keep a MariaDB server from being a primary, or its replicas from having all its data. */
 final class MariadbFitness {
@@ -54,15 +55,13 @@ final class MariadbFitness {
         if (!format.isEmpty() && !format.equals("ROW")) {
             found.obstacleIf(
                     !primary,
-                    "binlog_format is " + format + " (must be ROW): replicas come to hold other data: "
-                            + "SET GLOBAL binlog_format=ROW, and let clients connect anew");
+                    Problem.warning(
+                            ProblemCode.BINLOG_FORMAT_NOT_ROW,
+                            "binlog_format is " + format
+                                    + " (must be ROW). The data on the replicas of such a primary can diverge.",
+                            "Run SET GLOBAL binlog_format=ROW, then reconnect the clients."));
         }
-        String mode = variables.named("slave_exec_mode");
-        if (!mode.isEmpty() && !mode.equals("STRICT")) {
-            found.obstacle("slave_exec_mode is " + mode
-                    + " (must be STRICT): it passes over changes: SET GLOBAL slave_exec_mode=STRICT; then "
-                    + Findings.REBUILD);
-        }
+        MysqlFitness.execMode(variables, "slave_exec_mode", found);
         MysqlFitness.readOnlyTransactions(variables, "tx_read_only", found);
         String marked = variables.named("replicate_events_marked_for_skip");
         if (!marked.isEmpty() && !marked.equals("REPLICATE")) {
@@ -92,9 +91,12 @@ final class MariadbFitness {
             } else if (!duplicates) {
                 // The group's primary has an older part of the other source's changes, and refuses who is ahead of it
                 // (error 1236).
-                found.problem("channel " + name + " can keep it from following a new primary: "
-                        + "STOP ALL SLAVES; SET GLOBAL gtid_ignore_duplicates=ON; START ALL SLAVES; "
-                        + "write it into the configuration file too");
+                found.problem(
+                        Problem.warning(
+                                ProblemCode.EXTERNAL_CHANNEL_CONFLICT,
+                                "Channel " + name
+                                        + " can prevent replication from a new primary, because gtid_ignore_duplicates is OFF.",
+                                "Update the configuration file and run: STOP ALL SLAVES; SET GLOBAL gtid_ignore_duplicates=ON; START ALL SLAVES"));
             }
         }
         MysqlFitness.logs(variables, "log_slave_updates", follows, found);
@@ -115,8 +117,7 @@ final class MariadbFitness {
     }
 
     private static void filter(Findings found, String name, String rule, String mend) {
-        found.obstacle(name + "=" + Findings.shortened(rule) + " filters changes out: STOP SLAVE; " + mend
-                + "; START SLAVE; then " + Findings.REBUILD);
+        MysqlFitness.filter(found, name, rule, "STOP SLAVE; " + mend + "; START SLAVE");
     }
 
     /**
@@ -132,14 +133,13 @@ final class MariadbFitness {
         String grant = rights.grant(List.of("EVENT", "SUPER"));
         boolean scheduler = !results.get(0).named("event_scheduler").equals("DISABLED");
         if (scheduler && !grant.isEmpty()) {
-            found.problem(Sighting.NOTE + "events, if there are any, don't run on a primary: " + grant);
+            found.problem(Problem.info(
+                    ProblemCode.EVENTS_NOT_RUNNING,
+                    "Scheduled events, if there are any, do not run on a primary, because the agent lacks the privileges to enable them.",
+                    "Run: " + grant));
         }
         MysqlFitness.recovery(results.get(0), found);
-        String skipped = results.get(0).named("slave_skip_errors");
-        if (!skipped.isEmpty() && !skipped.equals("OFF")) {
-            found.obstacle("slave_skip_errors is " + Findings.shortened(skipped)
-                    + " (must be OFF): it passes over changes" + Findings.REMOVE + "; then " + Findings.REBUILD);
-        }
+        MysqlFitness.skippedErrors(results.get(0), "slave_skip_errors", found);
         MysqlFitness.loggedDatabases(results.get(1), found);
         return scheduler && grant.isEmpty();
     }

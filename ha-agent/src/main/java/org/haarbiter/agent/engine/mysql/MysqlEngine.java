@@ -18,6 +18,8 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.GtidSet;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -261,7 +263,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    List<String> check(Session session, long deadline) throws SqlProblem {
+    List<Problem> check(Session session, long deadline) throws SqlProblem {
         List<Rows> results = session.run(
                 "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('enforce_gtid_consistency',"
                         + "'sync_binlog','innodb_flush_log_at_trx_commit','relay_log_recovery',"
@@ -271,36 +273,42 @@ public final class MysqlEngine extends SqlEngine {
                         + "SELECT VARIABLE_NAME, VARIABLE_SOURCE FROM performance_schema.variables_info WHERE"
                         + " VARIABLE_NAME IN ('super_read_only','offline_mode')",
                 deadline);
-        List<String> problems = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         Rows variables = results.get(0);
-        must(problems, variables, "sync_binlog", "1", "a crash of the machine loses acknowledged writes");
-        must(
-                problems,
-                variables,
-                "innodb_flush_log_at_trx_commit",
-                "1",
-                "a crash of the machine loses acknowledged writes");
+        must(problems, variables, "sync_binlog", "1", "A host crash loses acknowledged writes.");
+        must(problems, variables, "innodb_flush_log_at_trx_commit", "1", "A host crash loses acknowledged writes.");
         must(
                 problems,
                 variables,
                 "relay_log_recovery",
                 "OFF",
-                "a restart throws away what was acknowledged and isn't applied yet");
-        must(problems, variables, "sync_relay_log", "1", "a crash of the machine loses what was acknowledged");
-        must(problems, variables, "skip_replica_start", "ON", "it would follow an old source after a restart");
+                "A restart discards transactions that were acknowledged but not yet applied.");
+        must(
+                problems,
+                variables,
+                "sync_relay_log",
+                "1",
+                "A host crash loses transactions that this replica acknowledged.");
+        must(
+                problems,
+                variables,
+                "skip_replica_start",
+                "ON",
+                "The server would replicate from an old source after a restart.");
         Rows persisted = results.get(1);
         for (int i = 0; i < persisted.size(); i++) {
             if (persisted.text(i, 1).equals("OFF")) {
-                problems.add(
-                        persisted.text(i, 0) + " is persisted as OFF, which beats the configuration file: a restarted"
-                                + " server would not start fenced: RESET PERSIST " + persisted.text(i, 0));
+                problems.add(Problem.warning(
+                        ProblemCode.STARTS_WRITABLE,
+                        persisted.text(i, 0)
+                                + " is persisted as OFF, which overrides the configuration file. The server would not start fenced.",
+                        "Run: RESET PERSIST " + persisted.text(i, 0)));
             }
         }
         Rows sources = results.get(2);
         for (int i = 0; i < sources.size(); i++) {
             if (sources.text(i, 1).equals("COMPILED")) {
-                problems.add("the server doesn't start fenced: write " + sources.text(i, 0)
-                        + "=ON into its configuration file");
+                problems.add(startsWritable(sources.text(i, 0)));
             }
         }
         return problems;

@@ -2,7 +2,9 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.util.List;
 import java.util.Locale;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 
 /** Finds the settings that keep a MySQL server from being a primary, or its replicas from having all its data. */
 final class MysqlFitness {
@@ -45,24 +47,24 @@ final class MysqlFitness {
         if (!format.isEmpty() && !format.equals("ROW")) {
             found.obstacleIf(
                     !primary,
-                    "binlog_format is " + format + " (must be ROW): replicas stop at its writes: "
-                            + (primary
-                                    ? "SET GLOBAL binlog_format=ROW, and let clients connect anew"
-                                    : "STOP REPLICA SQL_THREAD; SET GLOBAL binlog_format=ROW; START REPLICA"));
+                    Problem.warning(
+                            ProblemCode.BINLOG_FORMAT_NOT_ROW,
+                            "binlog_format is " + format
+                                    + " (must be ROW). Replicas stop at the writes of such a primary.",
+                            primary
+                                    ? "Run SET GLOBAL binlog_format=ROW, then reconnect the clients."
+                                    : "Run: STOP REPLICA SQL_THREAD; SET GLOBAL binlog_format=ROW; START REPLICA"));
         }
-        String mode = variables.named("replica_exec_mode");
-        if (!mode.isEmpty() && !mode.equals("STRICT")) {
-            found.obstacle("replica_exec_mode is " + mode
-                    + " (must be STRICT): it passes over changes: SET GLOBAL replica_exec_mode=STRICT; then "
-                    + Findings.REBUILD);
-        }
+        execMode(variables, "replica_exec_mode", found);
         readOnlyTransactions(variables, "transaction_read_only", found);
         Rows filters = results.get(1);
         for (int i = 0; i < filters.size(); i++) {
             String name = filters.text(i, 0);
-            found.obstacle(name.toLowerCase(Locale.ROOT) + "=" + Findings.shortened(filters.text(i, 1))
-                    + " filters changes out: STOP REPLICA SQL_THREAD; CHANGE REPLICATION FILTER " + name
-                    + "=(); START REPLICA SQL_THREAD; then " + Findings.REBUILD);
+            filter(
+                    found,
+                    name.toLowerCase(Locale.ROOT),
+                    filters.text(i, 1),
+                    "STOP REPLICA SQL_THREAD; CHANGE REPLICATION FILTER " + name + "=(); START REPLICA SQL_THREAD");
         }
         if (primary) {
             Events.judge(results.get(3), found);
@@ -71,8 +73,10 @@ final class MysqlFitness {
             Events.judgeScheduler(results.get(4), found);
         }
         if (results.get(6).named("Innodb_redo_log_enabled").equals("OFF")) {
-            found.problem(
-                    "the redo log is off, so that a crash destroys the data: ALTER INSTANCE ENABLE INNODB REDO_LOG");
+            found.problem(Problem.warning(
+                    ProblemCode.UNSAFE_SERVER_SETTING,
+                    "The InnoDB redo log is disabled, so a crash destroys the data.",
+                    "Run: ALTER INSTANCE ENABLE INNODB REDO_LOG"));
         }
         Rows channel = results.get(2);
         logs(variables, "log_replica_updates", !channel.isEmpty(), found);
@@ -81,8 +85,11 @@ final class MysqlFitness {
         }
         Rows offline = results.get(5);
         if (!primary && !offline.isEmpty() && !offline.text(0, 0).equals(user)) {
-            found.refusesReaders("offline_mode is ON, by " + offline.text(0, 0)
-                    + ": it refuses readers, so none is sent to it: SET GLOBAL offline_mode=0");
+            found.refusesReaders(Problem.warning(
+                    ProblemCode.OFFLINE_MODE_ENABLED,
+                    "offline_mode is ON, set by " + offline.text(0, 0)
+                            + ". The server rejects readers, so none are sent to it.",
+                    "Run: SET GLOBAL offline_mode=0"));
         }
         long delay = channel.number(0, "DESIRED_DELAY", 0);
         if (delay > 0) {
@@ -91,8 +98,10 @@ final class MysqlFitness {
                     "STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0; START REPLICA SQL_THREAD");
         }
         if (channel.text(0, "AUTO_POSITION").equals("0")) {
-            found.problem("it can't follow a new primary: STOP REPLICA; CHANGE REPLICATION SOURCE TO"
-                    + " SOURCE_AUTO_POSITION=1; START REPLICA");
+            found.problem(Problem.warning(
+                    ProblemCode.GTID_DISABLED,
+                    "SOURCE_AUTO_POSITION is 0 (must be 1), so the replica cannot replicate from a new primary.",
+                    "Run: STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION=1; START REPLICA"));
         }
     }
 
@@ -102,23 +111,24 @@ final class MysqlFitness {
         rights.judge(PROMOTION, MysqlEngine.PRIVILEGES, found);
         String grant = rights.grant(List.of("EVENT", "SET_ANY_DEFINER"));
         if (!results.get(0).named("event_scheduler").equals("DISABLED") && !grant.isEmpty()) {
-            found.problem(Sighting.NOTE + "events, if there are any, don't run after a switch: " + grant);
+            found.problem(Problem.info(
+                    ProblemCode.EVENTS_NOT_RUNNING,
+                    "Scheduled events, if there are any, do not run after a switch, because the agent lacks the privileges to enable them.",
+                    "Run: " + grant));
         }
         recovery(results.get(0), found);
         if (results.get(0).named("performance_schema").equals("OFF")) {
-            String since = "performance_schema is OFF (must be ON): filters and locks can't be seen: write"
-                    + " performance_schema=ON into its configuration file, and restart it";
+            Problem since = Problem.warning(
+                    ProblemCode.UNSAFE_SERVER_SETTING,
+                    "performance_schema is OFF (must be ON), so the agent cannot see replication filters and locks.",
+                    Findings.configure("performance_schema=ON"));
             if (isPrimary(results.get(0))) {
                 found.problem(since);
             } else {
                 found.lastChoice(since);
             }
         }
-        String skipped = results.get(0).named("replica_skip_errors");
-        if (!skipped.isEmpty() && !skipped.equals("OFF")) {
-            found.obstacle("replica_skip_errors is " + Findings.shortened(skipped)
-                    + " (must be OFF): it passes over changes" + Findings.REMOVE + "; then " + Findings.REBUILD);
-        }
+        skippedErrors(results.get(0), "replica_skip_errors", found);
         loggedDatabases(results.get(1), found);
     }
 
@@ -127,8 +137,11 @@ final class MysqlFitness {
         for (String name : List.of("Binlog_Do_DB", "Binlog_Ignore_DB")) {
             String databases = log.isEmpty() ? "" : log.text(0, name);
             if (!databases.isEmpty()) {
-                found.obstacle(name.toLowerCase(Locale.ROOT) + " is " + Findings.shortened(databases)
-                        + " (must not be set): replicas lack changes" + Findings.REMOVE + "; then rebuild them");
+                found.obstacle(Problem.warning(
+                        ProblemCode.REPLICATION_FILTER,
+                        name.toLowerCase(Locale.ROOT) + " is " + Findings.shortened(databases)
+                                + " (must not be set). Changes that are not logged reach no replica.",
+                        Findings.REMOVE + " Then rebuild its replicas."));
             }
         }
     }
@@ -143,10 +156,16 @@ final class MysqlFitness {
         if (variables.named("log_bin").equals("OFF")) {
             found.obstacleIf(
                     follows,
-                    "log_bin is OFF (must be ON): no replica could follow it: write log_bin into its configuration file, and restart it");
+                    Problem.warning(
+                            ProblemCode.BINLOG_DISABLED,
+                            "log_bin is OFF (must be ON), so no replica could replicate from this server.",
+                            Findings.configure("log_bin")));
         } else if (variables.named(updates).equals("OFF")) {
-            String since = updates + " is OFF (must be ON): replicas that lack anything couldn't get it there: write "
-                    + updates + "=ON into its configuration file, and restart it";
+            Problem since = Problem.warning(
+                    ProblemCode.BINLOG_DISABLED,
+                    updates
+                            + " is OFF (must be ON), so other replicas could not get missing transactions from this server.",
+                    Findings.configure(updates + "=ON"));
             if (follows) {
                 found.lastChoice(since);
             } else {
@@ -157,8 +176,10 @@ final class MysqlFitness {
         if (!gtids.isEmpty() && !gtids.equals("ON")) {
             found.obstacleIf(
                     follows,
-                    "gtid_mode is " + gtids + " (must be ON): no replica could follow it: write gtid_mode=ON and"
-                            + " enforce_gtid_consistency=ON into its configuration file, and restart it");
+                    Problem.warning(
+                            ProblemCode.GTID_DISABLED,
+                            "gtid_mode is " + gtids + " (must be ON), so no replica could replicate from this server.",
+                            Findings.configure("gtid_mode=ON and enforce_gtid_consistency=ON")));
         }
     }
 
@@ -168,7 +189,10 @@ final class MysqlFitness {
         if (level > 0) {
             found.obstacleIf(
                     !isPrimary(variables),
-                    "innodb_force_recovery is " + level + " (must be 0): it may refuse writes" + Findings.REMOVE);
+                    Problem.warning(
+                            ProblemCode.SETTING_BLOCKS_WRITES,
+                            "innodb_force_recovery is " + level + " (must be 0), so the server may reject writes.",
+                            Findings.REMOVE));
         }
     }
 
@@ -177,8 +201,43 @@ final class MysqlFitness {
         if (variables.named(name).equals("ON")) {
             found.obstacleIf(
                     !isPrimary(variables),
-                    name + " is ON (must be OFF): writes of new connections fail: SET GLOBAL " + name + "=0");
+                    Problem.warning(
+                                    ProblemCode.SETTING_BLOCKS_WRITES,
+                                    name + " is ON (must be OFF), so writes of new connections fail.",
+                                    "Run: SET GLOBAL " + name + "=0")
+                            .withSeverity(isPrimary(variables) ? Severity.CRITICAL : Severity.WARNING));
         }
+    }
+
+    /** Reports an applier mode that ignores conflicts, under the variable's name on MySQL or MariaDB. */
+    static void execMode(Rows variables, String name, Findings found) {
+        String mode = variables.named(name);
+        if (!mode.isEmpty() && !mode.equals("STRICT")) {
+            found.obstacle(Problem.warning(
+                    ProblemCode.REPLICATION_SKIPS_ERRORS,
+                    name + " is " + mode + " (must be STRICT), so the applier skips conflicting changes.",
+                    "Run SET GLOBAL " + name + "=STRICT, then " + Findings.REBUILD));
+        }
+    }
+
+    /** Reports errors that the applier is configured to skip, under the variable's name on MySQL or MariaDB. */
+    static void skippedErrors(Rows variables, String name, Findings found) {
+        String skipped = variables.named(name);
+        if (!skipped.isEmpty() && !skipped.equals("OFF")) {
+            found.obstacle(Problem.warning(
+                    ProblemCode.REPLICATION_SKIPS_ERRORS,
+                    name + " is " + Findings.shortened(skipped)
+                            + " (must be OFF), so the applier skips changes that fail.",
+                    Findings.REMOVE + " Then " + Findings.REBUILD));
+        }
+    }
+
+    /** Reports a replication filter, with the statements that remove it. */
+    static void filter(Findings found, String name, String rule, String statements) {
+        found.obstacle(Problem.warning(
+                ProblemCode.REPLICATION_FILTER,
+                name + "=" + Findings.shortened(rule) + " filters out replicated changes.",
+                "Run " + statements + ", then " + Findings.REBUILD));
     }
 
     static boolean isPrimary(Rows variables) {

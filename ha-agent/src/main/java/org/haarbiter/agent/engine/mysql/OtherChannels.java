@@ -5,6 +5,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -62,7 +64,7 @@ final class OtherChannels implements AutoCloseable {
     /** The channels that were lost with the server's data in a rebuild. */
     private volatile List<Channel> ended = List.of();
 
-    private volatile List<String> problems = List.of();
+    private volatile List<Problem> problems = List.of();
 
     OtherChannels(Dialect dialect, MysqlSettings settings) {
         this.dialect = dialect;
@@ -92,13 +94,16 @@ final class OtherChannels implements AutoCloseable {
         }
     }
 
-    private static String endedWithTheData(Channel channel) {
-        return "channel " + channel.name() + " from " + channel.source()
-                + " ended with the rebuild, which replaced the server's data: set it up again";
+    private static Problem endedWithTheData(Channel channel) {
+        return Problem.warning(
+                ProblemCode.EXTERNAL_CHANNEL_STOPPED,
+                "Channel " + channel.name() + " from " + channel.source()
+                        + " was removed by the rebuild, which replaced the server's data.",
+                "Set up the channel again.");
     }
 
-    /** The channels' problems, as sentences for an operator. */
-    List<String> problems() {
+    /** The problems that the last probe found. */
+    List<Problem> problems() {
         return problems;
     }
 
@@ -118,13 +123,13 @@ final class OtherChannels implements AutoCloseable {
             }
         }
         present = found;
-        problems = sentences(before, found);
+        problems = findProblems(before, found);
     }
 
-    private List<String> sentences(List<Channel> before, List<Channel> found) {
+    private List<Problem> findProblems(List<Channel> before, List<Channel> found) {
         Set<String> stoppedBefore = new HashSet<>();
         before.stream().filter(Channel::stopped).forEach(channel -> stoppedBefore.add(channel.name()));
-        List<String> all = new ArrayList<>();
+        List<Problem> all = new ArrayList<>();
         for (Channel channel : ended) {
             if (found.stream().noneMatch(there -> there.name().equals(channel.name()))) {
                 all.add(endedWithTheData(channel));
@@ -132,9 +137,11 @@ final class OtherChannels implements AutoCloseable {
         }
         for (Channel channel : found) {
             if (channel.stopped() && stoppedBefore.contains(channel.name())) {
-                all.add("channel " + channel.name() + " from " + channel.source() + " is stopped"
-                        + (channel.errno() == 0 ? "" : " by error " + channel.errno()) + ": "
-                        + dialect.startSql(channel.name()));
+                all.add(Problem.warning(
+                        ProblemCode.EXTERNAL_CHANNEL_STOPPED,
+                        "Channel " + channel.name() + " from " + channel.source() + " is stopped"
+                                + (channel.errno() == 0 ? "" : " by error " + channel.errno()) + ".",
+                        "Run: " + dialect.startSql(channel.name())));
             }
         }
         return all;

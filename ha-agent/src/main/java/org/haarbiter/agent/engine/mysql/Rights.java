@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeSet;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /** The rights that the agent's account has, and those that it needs. */
 final class Rights {
@@ -32,7 +34,10 @@ final class Rights {
     void judge(List<String> promotion, List<String> all, Findings found) {
         String grant = grant(all);
         if (!grant.isEmpty()) {
-            found.obstacleIf(!grant(promotion).isEmpty(), "the agent's account lacks rights: " + grant);
+            found.obstacleIf(
+                    !grant(promotion).isEmpty(),
+                    Problem.warning(
+                            ProblemCode.MISSING_PRIVILEGES, "The agent's account lacks privileges.", "Run: " + grant));
         }
     }
 

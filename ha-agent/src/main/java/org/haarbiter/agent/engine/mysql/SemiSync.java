@@ -2,6 +2,8 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /**
  * The plugins of MySQL's semi-synchronous replication: without them their variables are unknown. Each member needs both, since it
@@ -41,9 +43,17 @@ record SemiSync(boolean source, boolean replica, boolean acknowledging, boolean 
      */
     void judge(Findings found) {
         if (!source) {
-            found.obstacleIf(acknowledging, "it can't wait for acknowledgements: " + load());
+            found.obstacleIf(
+                    acknowledging,
+                    Problem.warning(
+                            ProblemCode.SEMI_SYNC_PLUGIN_MISSING,
+                            "rpl_semi_sync_source is not loaded, so commits on this server cannot wait for acknowledgements.",
+                            "Run: " + load()));
         } else if (!replica) {
-            found.problem("it can't acknowledge writes: " + load());
+            found.problem(Problem.warning(
+                    ProblemCode.SEMI_SYNC_PLUGIN_MISSING,
+                    "rpl_semi_sync_replica is not loaded, so this server cannot acknowledge writes.",
+                    "Run: " + load()));
         }
     }
 

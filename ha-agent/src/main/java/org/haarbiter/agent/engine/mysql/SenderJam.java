@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,8 +30,6 @@ final class SenderJam {
      */
     private static final String AS_A_REPLICA = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
             + " @master_binlog_checksum=@@global.binlog_checksum, @master_heartbeat_period=100000000";
-
-    private static final String JAM = "a thread that sent the binary log doesn't end, and keeps its replica out";
 
     private static final int NO_SUCH_SESSION = 1094;
 
@@ -68,7 +68,7 @@ final class SenderJam {
     }
 
     private void free(Line line, ServerProcess server) {
-        LOG.warn("{}: attaching for a moment", JAM);
+        LOG.warn("a stuck binary log dump thread keeps its replica from connecting: attaching for a moment");
         long deadline = System.nanoTime() + ATTACHED_NANOS;
         try (Session session = Session.over(
                 NetworkWire.connect(settings.address(), proof(), deadline),
@@ -107,9 +107,14 @@ final class SenderJam {
         }
     }
 
-    /** A sentence for an operator about a stuck sender; null if there is nothing to report. */
+    /** The problem of a stuck sender; null if there is nothing to report. */
     @Nullable
-    String problem() {
-        return found > 2 ? JAM + ": attach another replica, or restart this server" : null;
+    Problem problem() {
+        return found > 2
+                ? Problem.critical(
+                        ProblemCode.BINLOG_DUMP_THREAD_STUCK,
+                        "A binary log dump thread does not exit, and keeps its replica from connecting.",
+                        "Attach another replica, or restart this server.")
+                : null;
     }
 }

@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Set;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,14 +41,15 @@ final class SourceRefusal {
      * @param lostMillis as {@link Fitness#lostMillis}
      */
     static Fitness fitness(Probe answer, @Nullable Replication now, Fitness known, long lostMillis) {
-        List<String> obstacles = new ArrayList<>(known.obstacles());
+        List<Problem> obstacles = new ArrayList<>(known.obstacles());
         if (now != null
                 && CANT_READ_LOG.contains(now.inputErrno())
-                && now.inputError().contains("purged")) {
-            String purged = "it lacks transactions that " + now.source() + " has purged: " + Fitness.REBUILD;
-            if (!obstacles.contains(purged)) {
-                obstacles.add(purged);
-            }
+                && now.inputError().contains("purged")
+                && obstacles.stream().noneMatch(each -> each.code() == ProblemCode.REBUILD_REQUIRED)) {
+            obstacles.add(Problem.warning(
+                    ProblemCode.REBUILD_REQUIRED,
+                    "The replica is missing transactions that " + now.source() + " has purged.",
+                    "Rebuild the member."));
         }
         return new Fitness(
                         obstacles,

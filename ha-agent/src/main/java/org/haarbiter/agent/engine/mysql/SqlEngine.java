@@ -38,6 +38,8 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
@@ -118,7 +120,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private volatile @Nullable Replication replication;
 
     /** The problems that the keeper thread has found in the settings. */
-    private volatile List<String> checked = List.of();
+    private volatile List<Problem> checked = List.of();
 
     /** The setup that the masters compare with other members'. */
     private volatile Setup setup = Setup.UNKNOWN;
@@ -200,8 +202,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return false;
     }
 
-    /** Looks for settings that void the arbiter's promises. Returns a sentence for each, with the remedy. */
-    abstract List<String> check(Session session, long deadlineNanos) throws SqlProblem;
+    /** Looks for settings that void the arbiter's promises. */
+    abstract List<Problem> check(Session session, long deadlineNanos) throws SqlProblem;
 
     /**
      * Judges the settings that can change while the server runs. Reports those that keep it from being a primary, or its replicas from
@@ -226,7 +228,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     /** Why no other member can be rebuilt from this one; null where nothing is known to stand against it. */
     @Nullable
-    String copyProblem() {
+    Problem copyProblem() {
         return null;
     }
 
@@ -391,9 +393,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * rebuild.
      */
     final void requireWhole(String aim) throws EngineException {
-        String why = notWhole();
+        Problem why = notWhole();
         if (why != null) {
-            throw new EngineException(aim + ": refused: " + why);
+            throw new EngineException(
+                    aim + ": refused: " + why.message() + (why.remedy().isEmpty() ? "" : " " + why.remedy()));
         }
     }
 
@@ -412,8 +415,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return replacing.get();
     }
 
-    private @Nullable String notWhole() {
-        return replacing() ? "a rebuild of this server is under way" : marker.sentence();
+    private @Nullable Problem notWhole() {
+        return marker.problem(replacing());
     }
 
     final RebuildMarker marker() {
@@ -456,7 +459,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     // Other servers.
 
     /** The differences that a source's clients would notice on this server. */
-    private record Unlike(Endpoint source, List<String> problems) {}
+    private record Unlike(Endpoint source, List<Problem> problems) {}
 
     @Override
     public final @Nullable Unreached unreachable(Endpoint server, Duration limit) {
@@ -514,7 +517,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     private Observation withWarning(Observation seen) {
-        String why = notWhole();
+        Problem why = notWhole();
         return why == null ? seen : seen.whileRebuilding(why);
     }
 
@@ -731,7 +734,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     private Observation running(Probe answer, long deadline) {
         ServerProcess server = Objects.requireNonNull(watched.server());
-        List<String> problems = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
         String agentTurnedAway = null;
         boolean told = false;
         Replication now;
@@ -768,10 +771,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             if (tooManyConnections(e)) {
                 agentTurnedAway = turnedAway(e);
             } else {
-                problems.add(
-                        e.kind() == SqlProblem.Kind.REFUSED
-                                ? "the server doesn't tell of its replication (" + e.getMessage() + ")" + mend(e)
-                                : "the server doesn't tell of its replication: " + e.getMessage());
+                problems.add(queryFailed("replication status", e));
             }
         }
         problems.addAll(checked);
@@ -782,8 +782,11 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         problems.addAll(others.problems());
         if (now != null && now.inputErrno() != 0) {
             // It counts the attempts, which would make another sentence of it each second.
-            problems.add("receiving from " + now.source() + ": error " + now.inputErrno() + ": "
-                    + now.inputError().replaceFirst("[. ]*This was attempt \\d+/\\d+.*", ""));
+            problems.add(Problem.warning(
+                    ProblemCode.REPLICATION_ERROR,
+                    "The receiver thread for " + now.source() + " reports error " + now.inputErrno() + " ("
+                            + now.inputError().replaceFirst("[. ]*This was attempt \\d+/\\d+.*", "") + ").",
+                    "Check that the source is running, is reachable and accepts the replication account."));
         }
         Findings settled = judged;
         Findings started = judgedStart;
@@ -793,7 +796,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
         problems.addAll(settled.problems());
         problems.addAll(started.problems());
-        List<String> obstacles = new ArrayList<>(settled.obstacles());
+        List<Problem> obstacles = new ArrayList<>(settled.obstacles());
         obstacles.addAll(started.obstacles());
         addIfAny(obstacles, applierError.lasting(now, startApplierSql(), System.nanoTime()));
         ServerState state = ServerState.RUNNING;
@@ -836,7 +839,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             long lagMillis,
             long heardMillis,
             long waitingMillis,
-            List<String> problems,
+            List<Problem> problems,
             Fitness fitness) {
         return new Observation(
                         new ServerStatus(
@@ -866,9 +869,9 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return turnedAway.sentence(now.connections().open(), now.connections().limit());
     }
 
-    static void addIfAny(List<String> problems, @Nullable String sentence) {
-        if (sentence != null) {
-            problems.add(sentence);
+    static void addIfAny(List<Problem> problems, @Nullable Problem problem) {
+        if (problem != null) {
+            problems.add(problem);
         }
     }
 
@@ -931,7 +934,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             if (e.kind() == SqlProblem.Kind.NO_ANSWER) {
                 return;
             }
-            found.problem("the server doesn't tell of its settings: " + e.getMessage());
+            found.problem(queryFailed("settings", e));
         }
         if (watched.server() == server) {
             judged = found;
@@ -978,8 +981,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             Findings start = new Findings();
             Accounts accounts = new Accounts(settings, this instanceof MariadbEngine);
             Tables tables = new Tables(settings.dataDirectory(), this instanceof MariadbEngine);
-            List<String> found = line.with(server, deadline, session -> {
-                List<String> problems = new ArrayList<>(check(session, deadline));
+            List<Problem> found = line.with(server, deadline, session -> {
+                List<Problem> problems = new ArrayList<>(check(session, deadline));
                 problems.addAll(Weaknesses.of(settings, this instanceof MariadbEngine, session, deadline));
                 InitFile.judge(session.run(InitFile.SQL, deadline).get(0), problems);
                 Directories.watch(session.run(Directories.SQL, deadline).get(0), disks);
@@ -1007,38 +1010,55 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             LOG.debug("checking the server's settings", e);
             if (watched.server() == server) {
                 checked = List.of(
-                        SqlProblem.OF_ACCOUNTS.contains(e.code())
-                                ? "the agent's next login would be refused, so that it couldn't open the server after a"
-                                        + " restart (" + e.getMessage() + "): "
-                                        + (e.code() == SqlProblem.ACCESS_DENIED
-                                                ? "correct " + settings.credentialsFile() + ", and restart the agent"
-                                                : "on the primary: ALTER USER "
-                                                        + quoted(
-                                                                settings.agent().user())
-                                                        + "@'localhost' PASSWORD EXPIRE NEVER ACCOUNT UNLOCK")
-                                : "the server doesn't tell of its settings (" + e.getMessage() + ")" + mend(e));
+                        SqlProblem.OF_ACCOUNTS.contains(e.code()) ? loginRejected(e) : queryFailed("settings", e));
             }
         }
+    }
+
+    private Problem loginRejected(SqlProblem e) {
+        return Problem.warning(
+                ProblemCode.AGENT_LOGIN_REJECTED,
+                "The server rejects new logins of the agent (" + e.getMessage()
+                        + "). After a restart the agent could not enable writes.",
+                e.code() == SqlProblem.ACCESS_DENIED
+                        ? "Correct " + settings.credentialsFile() + " and restart the agent."
+                        : "On the primary, run: ALTER USER "
+                                + quoted(settings.agent().user())
+                                + "@'localhost' PASSWORD EXPIRE NEVER ACCOUNT UNLOCK");
     }
 
     /** The settings that can't be changed while the server runs. */
     private static final Set<String> OF_START = Set.of("relay_log_recovery", "skip_replica_start", "init_rpl_role");
 
     /** Adds a problem where a setting isn't as it must be. */
-    static void must(List<String> problems, Rows variables, String name, String value, String otherwise) {
+    static void must(List<Problem> problems, Rows variables, String name, String value, String otherwise) {
         String is = variables.named(name);
         String setting = name.toLowerCase(Locale.ROOT);
         if (!is.isEmpty() && !is.equalsIgnoreCase(value)) {
-            problems.add(setting + " is " + is + " (must be " + value + "): " + otherwise + ": "
-                    + (OF_START.contains(setting)
-                            ? "write it into the configuration file"
-                            : "SET GLOBAL " + setting + "=" + value + ", also in the configuration file"));
+            problems.add(Problem.warning(
+                    ProblemCode.UNSAFE_SERVER_SETTING,
+                    setting + " is " + is + " (must be " + value + "). " + otherwise,
+                    OF_START.contains(setting)
+                            ? Findings.configure(setting + "=" + value)
+                            : "Update the configuration file and run: SET GLOBAL " + setting + "=" + value));
         }
     }
 
-    /** The remedy for a refusal due to a missing privilege. Empty for other refusals, such as a full disk's, which speak for themselves. */
-    private String mend(SqlProblem refusal) {
-        return NO_PRIVILEGES.contains(refusal.code()) ? ": " + grant() : "";
+    /** The problem of a server whose configuration file does not turn on this fencing variable. */
+    static Problem startsWritable(String variable) {
+        return Problem.warning(
+                ProblemCode.STARTS_WRITABLE,
+                "The server does not start fenced, because " + variable + " is not configured.",
+                "Add " + variable + "=ON to the configuration file.");
+    }
+
+    /** The problem of a failed status query. Only a missing privilege has a known remedy; other errors name their own cause. */
+    private Problem queryFailed(String what, SqlProblem e) {
+        String message = "The agent cannot read the server's " + what + " (" + e.getMessage() + ").";
+        return NO_PRIVILEGES.contains(e.code())
+                ? Problem.warning(ProblemCode.MISSING_PRIVILEGES, message, "Run: " + grant())
+                : Problem.warning(
+                        ProblemCode.SERVER_QUERY_FAILED, message, "If this persists, check the server's error log.");
     }
 
     /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */

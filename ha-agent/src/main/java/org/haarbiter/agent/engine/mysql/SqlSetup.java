@@ -4,8 +4,9 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.TreeMap;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Setup;
-import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the settings that clients of a MySQL or MariaDB server rely on, and that aren't replicated. Stateless. */
@@ -84,16 +85,18 @@ final class SqlSetup {
     private SqlSetup() {}
 
     /**
-     * A note about settings that a restart may undo; null if none was changed. After a power cut all servers of a group would have other
+     * The problem of settings that a restart may undo; null if none was changed. After a power cut all servers of a group would have other
      * settings at once.
      *
      * @param names the result of {@link #UNSAVED}
      */
-    static @Nullable String unsaved(String names) {
+    static @Nullable Problem unsaved(String names) {
         return names.isEmpty()
                 ? null
-                : Sighting.NOTE + "a restart may undo SET GLOBAL " + names + ": write "
-                        + (names.contains(",") ? "them" : "it") + " into the configuration file";
+                : Problem.info(
+                        ProblemCode.SETTING_NOT_PERSISTED,
+                        "A restart may undo SET GLOBAL " + names + ".",
+                        "Add the current values to the configuration file.");
     }
 
     /**

@@ -12,8 +12,9 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Setup;
-import org.haarbiter.words.Sighting;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,7 +81,7 @@ final class Tables {
         return mariadb ? SQL : SQL + READ_ONLY;
     }
 
-    void judge(List<Rows> results, List<String> problems) {
+    void judge(List<Rows> results, List<Problem> problems) {
         compared.put(Setup.TABLES, digests(results.get(2)));
         compared.put(Setup.INDEXES, digests(results.get(3)));
         if (!mariadb) {
@@ -96,13 +97,18 @@ final class Tables {
         }
         Rows keyless = results.get(1);
         for (int i = 0; i < keyless.size(); i++) {
-            problems.add(Sighting.NOTE + Printable.of(keyless.text(i, 0))
-                    + " has no primary key: replicas take long over large changes, and a switch waits: "
-                    + alter(keyless.text(i, 0), "ADD PRIMARY KEY ..."));
+            problems.add(Problem.info(
+                    ProblemCode.TABLE_WITHOUT_PRIMARY_KEY,
+                    Printable.of(keyless.text(i, 0))
+                            + " has no primary key. Replicas apply large changes to it slowly, which delays a switch.",
+                    "Run: " + alter(keyless.text(i, 0), "ADD PRIMARY KEY ...")));
         }
         for (String table : myisam) {
-            problems.add(Sighting.NOTE + Printable.of(table) + " is a table of MyISAM: a crash can stop replicas there"
-                    + (mariadb ? "" : ", and no replica can be rebuilt") + ": " + alter(table, "ENGINE=InnoDB"));
+            problems.add(Problem.info(
+                    ProblemCode.MYISAM_TABLE,
+                    Printable.of(table) + " is a MyISAM table. Replication can stop at it after a crash"
+                            + (mariadb ? "." : ", and no replica can be rebuilt."),
+                    "Run: " + alter(table, "ENGINE=InnoDB")));
         }
     }
 

@@ -13,7 +13,8 @@ import org.haarbiter.agent.engine.CertificateEnd;
 import org.haarbiter.link.Authorities;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Printable;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
 
@@ -38,16 +39,19 @@ final class Weaknesses {
 
     private Weaknesses() {}
 
-    private static @Nullable String certificate(Session session, long deadlineNanos) throws SqlProblem {
+    private static @Nullable Problem certificate(Session session, long deadlineNanos) throws SqlProblem {
         Rows status = session.run("SHOW GLOBAL STATUS LIKE 'Ssl_server_not_after'", deadlineNanos)
                 .get(0);
         String said = status.isEmpty() ? "" : status.text(0, 1);
         try {
             Instant end = said.isEmpty() ? null : Instant.from(TIME.parse(said.replace("  ", " ")));
-            return CertificateEnd.problem(end, Instant.now(), "renew ssl_cert, then ALTER INSTANCE RELOAD TLS");
+            return CertificateEnd.problem(end, Instant.now(), "Renew ssl_cert, then run: ALTER INSTANCE RELOAD TLS");
         } catch (DateTimeParseException e) {
-            return "when the server's certificate ends isn't known: Ssl_server_not_after is '" + Printable.of(said)
-                    + "'";
+            return Problem.warning(
+                    ProblemCode.SERVER_QUERY_FAILED,
+                    "The expiry of the server's certificate is unknown: Ssl_server_not_after is '" + Printable.of(said)
+                            + "', which is not a date.",
+                    "Check the expiry of ssl_cert manually.");
         }
     }
 
@@ -55,7 +59,7 @@ final class Weaknesses {
      * Checks the expiry of MariaDB's certificate by its file. MariaDB reports the expiry only to TLS clients, and the agent uses no TLS
      * on the server's own host.
      */
-    private static @Nullable String mariadbCertificate(Session session, long deadlineNanos) throws SqlProblem {
+    private static @Nullable Problem mariadbCertificate(Session session, long deadlineNanos) throws SqlProblem {
         Rows paths = session.run("SELECT @@global.datadir, @@global.ssl_cert", deadlineNanos)
                 .get(0);
         if (paths.text(0, 1).isEmpty()) {
@@ -65,11 +69,13 @@ final class Weaknesses {
             return CertificateEnd.problem(
                     Authorities.firstEnd(Path.of(paths.text(0, 0)).resolve(paths.text(0, 1))),
                     Instant.now(),
-                    "renew ssl_cert, then FLUSH SSL");
+                    "Renew ssl_cert, then run: FLUSH SSL");
         } catch (IOException | GeneralSecurityException e) {
-            return Sighting.NOTE
-                    + "when the server's certificate ends isn't known: let the agent's user read ssl_cert ("
-                    + Printable.of(e.toString()) + ")";
+            return Problem.info(
+                    ProblemCode.SERVER_FILE_UNREADABLE,
+                    "The expiry of the server's certificate is unknown, because the agent cannot read ssl_cert ("
+                            + Printable.of(e.toString()) + ").",
+                    "Give the agent's user read permission on the file.");
         }
     }
 
@@ -78,10 +84,10 @@ final class Weaknesses {
                 channel.number(0, mariadb ? "Master_Port" : "port", 3_306));
     }
 
-    static List<String> of(MysqlSettings settings, boolean mariadb, Session session, long deadlineNanos)
+    static List<Problem> of(MysqlSettings settings, boolean mariadb, Session session, long deadlineNanos)
             throws SqlProblem {
-        List<String> found = new ArrayList<>();
-        String ends = mariadb ? mariadbCertificate(session, deadlineNanos) : certificate(session, deadlineNanos);
+        List<Problem> found = new ArrayList<>();
+        Problem ends = mariadb ? mariadbCertificate(session, deadlineNanos) : certificate(session, deadlineNanos);
         if (ends != null) {
             found.add(ends);
         }
@@ -90,25 +96,28 @@ final class Weaknesses {
             SourceProof.of(settings.replicationTls(), mariadb);
         } catch (IOException | GeneralSecurityException e) {
             tries = false;
-            found.add(
-                    "the agent doesn't try whether replicas could log in at other members: let its user read replication-ca-file, "
-                            + settings.replicationTls().caFile() + ", a file with certificates in PEM ("
-                            + Printable.of(e.toString()) + ")");
+            found.add(Problem.warning(
+                    ProblemCode.SERVER_FILE_UNREADABLE,
+                    "The agent cannot test replication logins on other members, because it cannot read replication-ca-file "
+                            + settings.replicationTls().caFile() + " (" + Printable.of(e.toString()) + ").",
+                    "Make sure that the file contains PEM certificates and that the agent's user can read it."));
         }
         if (settings.rebuild().tls() == null) {
             return found;
         }
         List<Rows> seen = session.run(mariadb ? MARIADB : MYSQL, deadlineNanos);
         if (seen.get(0).text(0, 0).isEmpty()) {
-            found.add(
-                    "accounts with the privilege FILE can read the agent's key: write secure_file_priv=/usr/share, or another"
-                            + " directory that is there, into the configuration file");
+            found.add(Problem.warning(
+                    ProblemCode.SECURE_FILE_PRIV_UNSET,
+                    "secure_file_priv is not set, so accounts with the FILE privilege can read the agent's key.",
+                    Findings.configure("secure_file_priv=/usr/share (or another existing directory)")));
         }
         ReplicationTls tls = settings.replicationTls();
         if (tls.mode() != ReplicationTls.Mode.VERIFIED) {
-            found.add(
-                    "replicas send their password to whoever answers (server: {replication-ca-file: FILE} in the agent's"
-                            + " settings, once the servers have certificates)");
+            found.add(Problem.warning(
+                    ProblemCode.SOURCE_NOT_VERIFIED,
+                    "Replicas send their password without verifying the source's certificate.",
+                    "Give the servers certificates, then set server.replication-ca-file in the agent's settings."));
         } else if (tries
                 && !seen.get(1).isEmpty()
                 && seen.get(1)
@@ -118,15 +127,22 @@ final class Weaknesses {
             Unreached unproved = new SourceTrial(settings, source, mariadb, deadlineNanos).problem(null, false);
             if (unproved != null) {
                 // The statement below would end replication.
-                found.add("its source's certificate isn't checked yet, and couldn't be: " + unproved.reason());
+                found.add(Problem.warning(
+                        ProblemCode.SOURCE_NOT_VERIFIED,
+                        "The replica does not verify its source's certificate yet, and a verified login would fail: "
+                                + unproved.reason() + ".",
+                        "Fix the login at the source before you enable verification."));
                 return found;
             }
-            found.add("its source's certificate isn't checked: "
-                    + (mariadb
-                            ? "STOP SLAVE; CHANGE MASTER TO "
-                                    + tls.always("MASTER").substring(2) + "; START SLAVE"
-                            : "STOP REPLICA; CHANGE REPLICATION SOURCE TO "
-                                    + tls.always("SOURCE").substring(2) + "; START REPLICA"));
+            found.add(Problem.warning(
+                    ProblemCode.SOURCE_NOT_VERIFIED,
+                    "The replica does not verify its source's certificate.",
+                    "Run: "
+                            + (mariadb
+                                    ? "STOP SLAVE; CHANGE MASTER TO "
+                                            + tls.always("MASTER").substring(2) + "; START SLAVE"
+                                    : "STOP REPLICA; CHANGE REPLICATION SOURCE TO "
+                                            + tls.always("SOURCE").substring(2) + "; START REPLICA")));
         }
         return found;
     }

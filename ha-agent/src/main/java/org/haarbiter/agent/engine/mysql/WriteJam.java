@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,13 +71,16 @@ final class WriteJam {
         promotions.incrementAndGet();
     }
 
-    /** A sentence for an operator about the raised connection limit; null if the limit isn't raised. */
+    /** The problem of the raised connection limit; null if the limit isn't raised. */
     @Nullable
-    String problem(Replication now) {
+    Problem problem(Replication now) {
         return usualLimit == 0
                 ? null
-                : "waiting clients left no room for replicas, so max_connections is "
-                        + now.connections().limit() + " for now: raise it from " + usualLimit;
+                : Problem.warning(
+                        ProblemCode.MAX_CONNECTIONS_RAISED,
+                        "The agent has temporarily raised max_connections to "
+                                + now.connections().limit() + ", because waiting clients left no room for replicas.",
+                        "Configure a max_connections above " + usualLimit + ".");
     }
 
     /** Checks a server that takes writes for both obstacles, and removes them. */

@@ -2,6 +2,8 @@ package org.haarbiter.agent.engine.redis;
 
 import java.util.List;
 import java.util.Locale;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /** The rights that the agent's account needs on the server, and no more. */
 final class Account {
@@ -64,20 +66,26 @@ final class Account {
         return answer.toLowerCase(Locale.ROOT).contains("unknown command");
     }
 
-    /** A sentence that tells an operator what to do about a command that the server refuses to the agent. */
-    static String refused(String command, String argument, String answer, String user) {
+    /** The problem that a command which the server rejects for the agent stands for. */
+    static Problem refused(String command, String argument, String answer, String user) {
         if (unknown(answer)) {
-            return "the server has no command " + command
-                    + " (rename-command): give its name in 'renamed-commands' of the"
-                    + " agent's settings, or end the renaming";
+            return Problem.warning(
+                    ProblemCode.REDIS_COMMAND_UNAVAILABLE,
+                    "The server has no command " + command + " (rename-command).",
+                    "Give its name in 'renamed-commands' of the agent's settings, or remove the rename-command line.");
         }
         if (!answer.startsWith("NOPERM")) {
-            return "the server refuses " + command + " " + argument + " to the agent: " + answer;
+            return Problem.warning(
+                    ProblemCode.REDIS_COMMAND_UNAVAILABLE,
+                    "The server rejects the agent's " + (command + " " + argument).strip() + ": " + answer + ".",
+                    "Fix the cause that the error names.");
         }
         boolean alone = List.of("BGSAVE", "INFO", "REPLICAOF").contains(command);
         String right = alone ? command : command + "|" + argument;
-        return "the agent's account may not use " + right.replace('|', ' ') + ": ACL SETUSER " + user + " +"
-                + right.toLowerCase(Locale.ROOT);
+        return Problem.warning(
+                ProblemCode.MISSING_PRIVILEGES,
+                "The agent's account may not use " + right.replace('|', ' ') + ".",
+                "Run ACL SETUSER " + user + " +" + right.toLowerCase(Locale.ROOT) + " on this server.");
     }
 
     /** The command that creates the agent's account. */

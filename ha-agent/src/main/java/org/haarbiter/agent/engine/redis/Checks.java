@@ -15,8 +15,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.CertificateEnd;
 import org.haarbiter.agent.process.FileRights;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Setup;
-import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -93,13 +94,13 @@ final class Checks {
     private static final Pattern MODULE = Pattern.compile("(?m)^module:name=([^,\r]+)");
 
     /**
-     * The findings of the checks, with sentences for an operator.
+     * The findings of the checks.
      *
      * @param obstacles the faults that would make a promotion or a fence fail
      * @param setup the values that members should have alike
      * @param lastChoice true if any other member that could take over is better
      */
-    record Found(List<String> problems, List<String> obstacles, Setup setup, boolean lastChoice) {
+    record Found(List<Problem> problems, List<Problem> obstacles, Setup setup, boolean lastChoice) {
         static final Found NOTHING = new Found(List.of(), List.of(), Setup.UNKNOWN, false);
     }
 
@@ -122,16 +123,18 @@ final class Checks {
 
     /** Runs the checks, on connections of their own. The findings are empty if all is well. */
     Found run(long deadlineNanos) throws RedisProblem {
-        List<String> found = new ArrayList<>();
-        List<String> obstacles = new ArrayList<>();
+        List<Problem> found = new ArrayList<>();
+        List<Problem> obstacles = new ArrayList<>();
         Setup setup = Setup.UNKNOWN;
         boolean last = false;
         try (Link link = links.open(deadlineNanos)) {
             List<Object> said = link.all(
                     deadlineNanos, List.<String[]>of(ServerInfo.COMMAND, SETTINGS, ACCOUNTS, LOADED, SUBSCRIBERS));
             Link.check(said.get(0));
-            String ends = CertificateEnd.problem(
-                    link.certificateEnd(), Instant.now(), "renew tls-cert-file, then CONFIG SET tls-cert-file FILE");
+            Problem ends = CertificateEnd.problem(
+                    link.certificateEnd(),
+                    Instant.now(),
+                    "Renew tls-cert-file, then run CONFIG SET tls-cert-file FILE.");
             if (ends != null) {
                 found.add(ends);
             }
@@ -139,12 +142,18 @@ final class Checks {
             StartFile file = startsFenced(info.run().configFile(), found);
             Matcher sentinel = SENTINEL.matcher(Link.text(said.get(4)));
             if (sentinel.find()) {
-                found.add("a Redis Sentinel at " + sentinel.group(1)
-                        + " watches this server, and would switch it, too: redis-cli -h " + sentinel.group(1)
-                        + " -p 26379 SENTINEL REMOVE NAME, for each Sentinel");
+                found.add(Problem.warning(
+                        ProblemCode.REDIS_SENTINEL_ATTACHED,
+                        "A Redis Sentinel at " + sentinel.group(1)
+                                + " monitors this server and would fail it over too.",
+                        "Run redis-cli -h " + sentinel.group(1)
+                                + " -p 26379 SENTINEL REMOVE NAME, and the same for each other Sentinel."));
             }
             if (info.run().clustered()) {
-                found.add("cluster-enabled is yes (must be no): Redis Cluster chooses primaries by itself");
+                found.add(Problem.warning(
+                        ProblemCode.UNSAFE_SERVER_SETTING,
+                        "cluster-enabled is yes (must be no). Redis Cluster elects its own primaries.",
+                        "Write 'cluster-enabled no' into the configuration file, and restart the server."));
             }
             Map<String, String> live = LiveSettings.map(said.get(1));
             if (file != null) {
@@ -159,12 +168,16 @@ final class Checks {
                         info, live, said.get(2), modules(Link.text(said.get(3))), renamed(link, deadlineNanos), found);
                 if (settings.proving()
                         && !live.getOrDefault("tls-replication", "").equals("yes")) {
-                    found.add("replicas send their password and get all data in the clear"
-                            + " (tls-port and 'tls-replication yes': security.md, step 6)");
+                    found.add(Problem.warning(
+                            ProblemCode.CONNECTION_NOT_SECURE,
+                            "Replicas send their password and receive all data unencrypted.",
+                            "Set tls-port and 'tls-replication yes' on all servers (security.md, step 6)."));
                 }
                 if (settings.tls() != null && !settings.tls().verifyHost()) {
-                    found.add(
-                            "the agent gives its password to any server of the authority (server: {tls: {verify-host: true}})");
+                    found.add(Problem.warning(
+                            ProblemCode.CONNECTION_NOT_SECURE,
+                            "The agent sends its password to any server with a certificate from the CA, because it does not verify host names.",
+                            "Set server.tls.verify-host: true in the agent's settings."));
                 }
             }
             rights(link, found, obstacles, deadlineNanos);
@@ -179,7 +192,7 @@ final class Checks {
             Object list,
             String modules,
             String renamed,
-            List<String> found) {
+            List<Problem> found) {
         TreeMap<String, String> alike = new TreeMap<>();
         for (String name : ALIKE) {
             String value = live.get(name);
@@ -204,8 +217,10 @@ final class Checks {
                     info.run().version(),
                     settings.masterPassword(live));
         } else if (Link.text(list).startsWith("NOPERM")) {
-            found.add(Sighting.NOTE + "whether replicas have the same accounts isn't known: ACL SETUSER "
-                    + settings.agent().user() + " +acl|list");
+            found.add(Problem.info(
+                    ProblemCode.MISSING_PRIVILEGES,
+                    "The agent's account may not use ACL LIST, so accounts cannot be compared between members.",
+                    "Run ACL SETUSER " + settings.agent().user() + " +acl|list on this server."));
         }
         return new Setup(known.kind(), known.accounts(), alike);
     }
@@ -216,13 +231,13 @@ final class Checks {
                 settings.agent().user(),
                 OFTEN_RENAMED.stream().map(name -> new String[] {name}).toList(),
                 deadlineNanos);
-        List<String> found = new ArrayList<>();
+        List<String> names = new ArrayList<>();
         for (int i = 0; i < said.size(); i++) {
             if (Link.text(said.get(i)).contains("not found")) {
-                found.add(OFTEN_RENAMED.get(i));
+                names.add(OFTEN_RENAMED.get(i));
             }
         }
-        return String.join(",", found);
+        return String.join(",", names);
     }
 
     private static List<String> texts(Object list) {
@@ -242,31 +257,39 @@ final class Checks {
      * Checks that the configuration file has the line that starts the server fenced. Without it the server opens at each restart, and if
      * it comes back empty its replicas are emptied.
      */
-    private @Nullable StartFile startsFenced(String file, List<String> found) {
+    private @Nullable StartFile startsFenced(String file, List<Problem> found) {
         String line = "'replicaof 127.0.0.1 1'";
         if (file.isEmpty()) {
-            found.add("it was started without a configuration file, so it isn't known how it starts again (must start"
-                    + " fenced): start it with a file that has the line " + line);
+            found.add(Problem.warning(
+                    ProblemCode.STARTS_WRITABLE,
+                    "The server was started without a configuration file, so it may be writable after a restart.",
+                    "Start it with a file that has the line " + line + "."));
             return null;
         }
         try {
             StartFile start = new StartFile(Path.of(file));
             String follows = start.follows();
             if (follows == null || !follows.equals("127.0.0.1 1")) {
-                found.add("a restart opens it, and where it comes back empty its replicas are emptied"
-                        + (follows == null ? "" : ", since there is 'replicaof " + follows + "'") + ": write " + line
-                        + " into " + file);
+                found.add(Problem.warning(
+                        ProblemCode.STARTS_WRITABLE,
+                        "The server does not start fenced"
+                                + (follows == null ? "" : ", because its configuration has 'replicaof " + follows + "'")
+                                + ". If it restarts empty, its replicas are emptied too.",
+                        "Write " + line + " into " + file + "."));
             }
             if (start.writableReplica()) {
-                found.add(
-                        "after a restart it takes writes although it is fenced: change 'replica-read-only no' to yes in "
-                                + file);
+                found.add(Problem.warning(
+                        ProblemCode.STARTS_WRITABLE,
+                        "After a restart the server would accept writes while fenced.",
+                        "Change 'replica-read-only no' to yes in " + file + "."));
             }
             return start;
         } catch (IOException e) {
-            found.add("whether it starts fenced can't be seen: the agent can't read " + file + " (" + why(e)
-                    + "), which must have the line " + line
-                    + ": let the agent's user read it, or run the agent as the server's user");
+            found.add(Problem.warning(
+                    ProblemCode.REDIS_CONFIG_UNREADABLE,
+                    "The agent cannot read " + file + " (" + why(e)
+                            + "), so it cannot verify that the file has the line " + line + ".",
+                    "Let the agent's user read the file, or run the agent as the server's user."));
             return null;
         }
     }
@@ -279,16 +302,18 @@ final class Checks {
      * True if the server can't write into its directory. It then has no snapshots, and refuses clients' writes after the first one
      * fails.
      */
-    private boolean writesNowhere(String directory, List<String> found) {
+    private boolean writesNowhere(String directory, List<Problem> found) {
         if (directory.isEmpty()) {
             return false;
         }
         try {
-            String problem = FileRights.problem(pid, Path.of(directory));
-            if (problem != null) {
-                found.add(
-                        "is promoted last, since it would soon refuse writes (MISCONF): it can't write into its directory: "
-                                + problem);
+            FileRights.Denial denial = FileRights.denial(pid, Path.of(directory));
+            if (denial != null) {
+                found.add(Problem.warning(
+                        ProblemCode.REDIS_SNAPSHOT_FAILING,
+                        "The server cannot write to its directory: " + denial.cause()
+                                + ". It is promoted last, because it would soon reject writes (MISCONF).",
+                        "Run " + denial.fix() + " on its host."));
                 return true;
             }
         } catch (IOException | InvalidPathException | UnsupportedOperationException e) {
@@ -297,51 +322,60 @@ final class Checks {
         return false;
     }
 
-    private static void values(Map<String, String> live, List<String> found) {
-        must(live, found, "replica-read-only", "yes", "a replica takes writes that no other server gets");
-        must(live, found, "replica-serve-stale-data", "yes", "a fenced server can't be asked to save what only it has");
-        must(live, found, "replica-ignore-maxmemory", "yes", "a replica drops keys that its source has");
+    private static void values(Map<String, String> live, List<Problem> found) {
+        must(live, found, "replica-read-only", "yes", "A replica accepts writes that no other server receives.");
+        must(live, found, "replica-serve-stale-data", "yes", "The agent cannot save a fenced server's errant writes.");
+        must(live, found, "replica-ignore-maxmemory", "yes", "A replica evicts keys that its source keeps.");
         must(
                 live,
                 found,
                 "replica-ignore-disk-write-errors",
                 "no",
-                "a replica goes on whose disk lacks what it acknowledged");
+                "A replica acknowledges writes that it cannot persist.");
         must(
                 live,
                 found,
                 "repl-backlog-ttl",
                 "0",
-                "a primary whose replicas are all away forgets its history after so many seconds, and they must take a"
-                        + " whole copy");
+                "A primary without replicas drops its backlog after that many seconds, which forces a full resync.");
         long backlog = number(live, "repl-backlog-size");
         if (backlog < LEAST_BACKLOG_BYTES) {
-            found.add("repl-backlog-size is " + backlog + " (must be at least " + LEAST_BACKLOG_BYTES
-                    + ", better 64mb): a replica that is away while more than that is written must take a whole copy:"
-                    + mend("repl-backlog-size", "64mb"));
+            found.add(unsafe(
+                    "repl-backlog-size",
+                    backlog + " (must be at least " + LEAST_BACKLOG_BYTES + ")",
+                    "A replica that misses more than that many bytes needs a full resync.",
+                    "64mb"));
         }
         long ping = number(live, "repl-ping-replica-period");
         if (ping > 1 && ping != LiveSettings.NO_PINGS) {
-            found.add("repl-ping-replica-period is " + ping + " (must be 1): replicas of an idle primary can't tell"
-                    + " for so many seconds whether it is there:" + mend("repl-ping-replica-period", "1"));
+            found.add(unsafe(
+                    "repl-ping-replica-period",
+                    ping + " (must be 1)",
+                    "Replicas of an idle primary cannot tell for that many seconds whether it is alive.",
+                    "1"));
         }
         if (number(live, "min-replicas-max-lag") == 0) {
-            found.add("min-replicas-max-lag is 0 (must be at least 1): min-replicas-to-write has no effect, and a"
-                    + " planned switch can't refuse writes:" + mend("min-replicas-max-lag", "10"));
+            found.add(unsafe(
+                    "min-replicas-max-lag",
+                    "0 (must be at least 1)",
+                    "min-replicas-to-write has no effect, so a switchover cannot stop writes.",
+                    "10"));
         }
     }
 
-    private static void must(Map<String, String> live, List<String> found, String name, String value, String why) {
+    private static void must(Map<String, String> live, List<Problem> found, String name, String value, String why) {
         String now = live.getOrDefault(name, value);
         if (!now.equals(value)) {
-            found.add(name + " is " + now + " (must be " + value + "): " + why + ":" + mend(name, value));
+            found.add(unsafe(name, now + " (must be " + value + ")", why, value));
         }
     }
 
-    /** The end of a sentence that says how to change a setting, both now and permanently. */
-    static String mend(String name, String value) {
-        return " CONFIG SET " + name + " " + value + ", and the line '" + name + " " + value
-                + "' in the configuration file";
+    private static Problem unsafe(String name, String actual, String consequence, String value) {
+        return Problem.warning(
+                ProblemCode.UNSAFE_SERVER_SETTING,
+                name + " is " + actual + ". " + consequence,
+                "Run CONFIG SET " + name + " " + value + ", and write '" + name + " " + value
+                        + "' into the configuration file.");
     }
 
     private static long number(Map<String, String> live, String name) {
@@ -349,7 +383,7 @@ final class Checks {
     }
 
     /** Reports a missing replication account on a server that requires a login: replicas can't do anything there without one. */
-    private void replicationAccount(Map<String, String> live, List<String> found, long deadlineNanos)
+    private void replicationAccount(Map<String, String> live, List<Problem> found, long deadlineNanos)
             throws RedisProblem {
         if (settings.replication() != null
                 || !live.getOrDefault("masterauth", "").isEmpty()) {
@@ -359,10 +393,11 @@ final class Checks {
             Object said = stranger.all(deadlineNanos, List.<String[]>of(new String[] {"PING"}))
                     .get(0);
             if (Link.text(said).startsWith("NOAUTH")) {
-                found.add(
-                        "masterauth isn't set, and this server lets nobody in without a password: as a replica it can't"
-                                + " log in at its source: the lines 'masteruser NAME' and 'masterauth PASSWORD' on all servers of"
-                                + " the group, or replication-credentials-file in the agent's settings");
+                found.add(Problem.warning(
+                        ProblemCode.REDIS_REPLICATION_AUTH,
+                        "masterauth is not set, but this server requires a password. As a replica it could not log in to its source.",
+                        "Write 'masteruser NAME' and 'masterauth PASSWORD' into the configuration file of every server of the group,"
+                                + " or set replication-credentials-file in the agent's settings."));
             }
         } catch (IOException e) {
             throw RedisProblem.lost(String.valueOf(e.getMessage()));
@@ -373,7 +408,7 @@ final class Checks {
      * Checks that the replicas' account may copy from this server. Accounts aren't replicated, so it may lack a right here that it has
      * at the present primary.
      */
-    private void copying(Link link, Map<String, String> live, List<String> found, long deadlineNanos)
+    private void copying(Link link, Map<String, String> live, List<Problem> found, long deadlineNanos)
             throws RedisProblem {
         List<String[]> commands = new ArrayList<>(Account.OF_REPLICAS);
         if (live.getOrDefault("dual-channel-replication-enabled", "").equals("yes")) {
@@ -385,7 +420,10 @@ final class Checks {
                 .map(command -> "+" + command[0].toLowerCase(Locale.ROOT))
                 .toList();
         if (!missing.isEmpty()) {
-            found.add("no replica can copy from it: ACL SETUSER " + user + " " + String.join(" ", missing));
+            found.add(Problem.warning(
+                    ProblemCode.REDIS_REPLICATION_AUTH,
+                    "No replica can replicate from this server, because the account " + user + " lacks permissions.",
+                    "Run ACL SETUSER " + user + " " + String.join(" ", missing) + " on this server."));
         }
     }
 
@@ -415,7 +453,8 @@ final class Checks {
     }
 
     /** Checks each of the agent's commands before it is needed: without most of them a promotion or a fence would fail. */
-    private void rights(Link link, List<String> found, List<String> obstacles, long deadlineNanos) throws RedisProblem {
+    private void rights(Link link, List<Problem> found, List<Problem> obstacles, long deadlineNanos)
+            throws RedisProblem {
         List<Object> said = link.all(deadlineNanos, Account.HARMLESS);
         for (int i = 0; i < said.size(); i++) {
             String answer = Link.text(said.get(i));
@@ -428,7 +467,7 @@ final class Checks {
         }
     }
 
-    private void refused(String[] command, String answer, List<String> found, List<String> obstacles) {
+    private void refused(String[] command, String answer, List<Problem> found, List<Problem> obstacles) {
         (Account.spared(command) ? found : obstacles)
                 .add(Account.refused(
                         command[0], command[1], answer, settings.agent().user()));

@@ -19,9 +19,12 @@ import org.haarbiter.agent.process.UnixSocket;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -230,8 +233,8 @@ final class Looks implements Question<Attached> {
      */
     private Observation running(ServerInfo info, Object settingsAnswer, boolean clocked) {
         Attached server = Objects.requireNonNull(watched.server());
-        List<String> problems = new ArrayList<>();
-        List<String> obstacles = new ArrayList<>();
+        List<Problem> problems = new ArrayList<>();
+        List<Problem> obstacles = new ArrayList<>();
         LiveSettings live;
         if (settingsAnswer instanceof JedisDataException error) {
             live = lastSettings;
@@ -254,43 +257,59 @@ final class Looks implements Question<Attached> {
         }
         boolean drained = live != null && live.drained();
         if (info.primary() && live != null && !drained && live.pingSeconds() == LiveSettings.NO_PINGS) {
-            problems.add("repl-ping-replica-period is " + LiveSettings.NO_PINGS + ", as a switch leaves it that was"
-                    + " interrupted (must be 1): CONFIG SET repl-ping-replica-period 1");
+            problems.add(Problem.warning(
+                    ProblemCode.UNSAFE_SERVER_SETTING,
+                    "repl-ping-replica-period is " + LiveSettings.NO_PINGS
+                            + " (must be 1). An interrupted switchover left this value.",
+                    "Run CONFIG SET repl-ping-replica-period 1 on this server."));
         }
         if (info.source() != null
                 && !info.link().up()
                 && !info.syncing()
                 && info.link().downSeconds() >= LINK_DOWN_SECONDS) {
-            problems.add("it has not received from " + info.source() + " for "
-                    + info.link().downSeconds() + " s: the server's log says why");
+            problems.add(Problem.warning(
+                    ProblemCode.REPLICATION_ERROR,
+                    "The replication link to " + info.source() + " has been down for "
+                            + info.link().downSeconds() + " s.",
+                    "Read the cause in the server's log."));
         }
         if (info.outOfMemory()) {
-            problems.add((info.primary() ? "it refuses" : "once promoted it would refuse")
-                    + " writes (OOM): it uses " + (info.memory().used() >> 20) + " MB, maxmemory is "
-                    + (info.memory().limit() >> 20) + " MB, and "
-                    + info.memory().policy()
-                    + " lets no key go: raise maxmemory or delete keys");
+            problems.add(Problem.warning(
+                            ProblemCode.REDIS_OUT_OF_MEMORY,
+                            (info.primary() ? "The server rejects" : "Once promoted, the server would reject")
+                                    + " writes (OOM): it uses " + (info.memory().used() >> 20) + " MB, maxmemory is "
+                                    + (info.memory().limit() >> 20) + " MB, and "
+                                    + info.memory().policy() + " evicts no key.",
+                            "Raise maxmemory, or delete keys.")
+                    .withSeverity(info.primary() ? Severity.CRITICAL : Severity.WARNING));
         }
         boolean unsaved = !info.primary() && stopsUnsaved(info, live);
         if (unsaved) {
             problems.add(
-                    "is promoted last, since it would refuse writes (MISCONF): its last snapshot couldn't be written;"
-                            + " its log says why (no room, or no right to write in its directory)");
+                    Problem.warning(
+                            ProblemCode.REDIS_SNAPSHOT_FAILING,
+                            "The last snapshot failed. The server is promoted last, because it would reject writes (MISCONF).",
+                            "Read the cause in the server's log, free space or fix the directory's permissions, then run BGSAVE."));
         }
         long failed = failures.left(info);
         if (failed > 0) {
-            problems.add("is promoted last, since changes of its primary failed here (" + failed
-                    + "), so that its data differs: mend what the server's log says, then hactl rebuild");
+            problems.add(Problem.warning(
+                    ProblemCode.REDIS_REPLICA_DIVERGED,
+                    "Replicated commands failed on this server (" + failed
+                            + "), so its data differs from the primary's. It is promoted last.",
+                    "Fix the cause that the server's log names, then run hactl fence and hactl rebuild."));
         }
         replicaMayBePaused = !info.primary() && info.clients().waiting() > 0;
         upkeep.sawFailover(info.role().failingOver());
         upkeep.sawWaiting(info.primary() && !drained && info.clients().waiting() > 0);
         if (info.role().failingOver()) {
-            problems.add(
-                    "its clients' writes wait for a FAILOVER that somebody has given: the agent ends it in a moment");
+            problems.add(Problem.critical(
+                    ProblemCode.REDIS_WRITES_PAUSED,
+                    "Writes are blocked by a FAILOVER command from another client. The agent aborts it within seconds.",
+                    ""));
         }
         problems.addAll(upkeep.problems());
-        for (String obstacle : upkeep.obstacles()) {
+        for (Problem obstacle : upkeep.obstacles()) {
             if (!obstacles.contains(obstacle)) {
                 obstacles.add(obstacle);
             }
@@ -413,10 +432,11 @@ final class Looks implements Question<Attached> {
                                 said.contains("ERR syntax error")
                                         ? "it is older than Redis 7.0 (must be 7.0 or newer): upgrade the server"
                                         : Account.refused(
-                                                "INFO",
-                                                "",
-                                                said,
-                                                settings.agent().user()));
+                                                        "INFO",
+                                                        "",
+                                                        said,
+                                                        settings.agent().user())
+                                                .toString());
         };
     }
 

@@ -20,6 +20,7 @@ import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.DeathWatch;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -97,12 +98,12 @@ public final class RedisEngine implements Engine {
     }
 
     private Observation judged(Observation seen) {
-        String why = notWhole();
+        Problem why = notWhole();
         return why == null ? seen : seen.whileRebuilding(why);
     }
 
-    private @Nullable String notWhole() {
-        return replacing.get() ? "a rebuild of this server is under way" : marker.sentence();
+    private @Nullable Problem notWhole() {
+        return marker.problem(replacing.get());
     }
 
     /**
@@ -110,7 +111,7 @@ public final class RedisEngine implements Engine {
      * rebuild.
      */
     private void requireWhole(String aim) throws EngineException {
-        String why = notWhole();
+        Problem why = notWhole();
         if (why != null) {
             throw new EngineException(aim + ": refused: " + why);
         }

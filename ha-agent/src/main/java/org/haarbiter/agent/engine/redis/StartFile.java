@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Release;
-import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /** The settings that a Redis server starts with, from its configuration file and the files that it includes. One thread. */
@@ -94,25 +95,32 @@ final class StartFile {
      * @param logs the server's {@code appendonly}; empty if unknown
      * @param lines the server's accounts, as {@code ACL LIST} has them
      */
-    void losses(String version, String logs, List<String> lines, List<String> found) {
+    void losses(String version, String logs, List<String> lines, List<Problem> found) {
         if (!logs.isEmpty() && !logs.equals(appendonly)) {
-            found.add("appendonly is " + logs + ", and " + appendonly + " in " + file
-                    + " (must be alike): a restart would read other data, or none: "
-                    + (logs.equals("yes") ? "write 'appendonly yes' into that file" : "CONFIG SET appendonly yes"));
+            found.add(Problem.warning(
+                    ProblemCode.REDIS_CONFIG_NOT_PERSISTED,
+                    "appendonly is " + logs + ", but " + appendonly + " in " + file
+                            + ". A restart would load other data, or none.",
+                    logs.equals("yes")
+                            ? "Write 'appendonly yes' into that file."
+                            : "Run CONFIG SET appendonly yes on this server."));
         }
         if (logs.equals("yes") && readsAsDefault(version) && !mayDoAll(rightsOfDefault(lines))) {
-            found.add(
-                    "a restart would drop all transactions (MULTI, scripts) from its append-only file, since the account"
-                            + " 'default', which can't do all that is in them, reads it: "
-                            + (accountsFile != null
-                                    ? "ACL SETUSER default off " + ALL + ", then ACL SAVE"
-                                    : "write 'user default off " + ALL + "' into " + file)
-                            + " (nobody can log in as that one)");
+            found.add(Problem.warning(
+                    ProblemCode.REDIS_AOF_DROPS_TRANSACTIONS,
+                    "A restart would drop all transactions (MULTI, scripts) from the append-only file. The server replays it"
+                            + " as the account 'default', which lacks permissions.",
+                    (accountsFile != null
+                                    ? "Run ACL SETUSER default off " + ALL + ", then ACL SAVE"
+                                    : "Write 'user default off " + ALL + "' into " + file)
+                            + " (no client can log in to that account)."));
         }
         if (unread != null) {
-            found.add(Sighting.NOTE
-                    + "whether a restart keeps its accounts isn't known: the agent can't read the aclfile (" + unread
-                    + ")");
+            found.add(Problem.info(
+                    ProblemCode.REDIS_CONFIG_UNREADABLE,
+                    "The agent cannot read the aclfile (" + unread
+                            + "), so it cannot verify that a restart keeps the accounts.",
+                    "Let the agent's user read the file."));
             return;
         }
         String lost = lines.stream()
@@ -122,8 +130,12 @@ final class StartFile {
                 .filter(name -> !accounts.contains(name))
                 .collect(Collectors.joining(", "));
         if (!lost.isEmpty()) {
-            found.add("a restart would lose accounts that stand in no file: " + lost + ": "
-                    + (accountsFile != null ? "ACL SAVE" : "write their lines of ACL LIST into " + file));
+            found.add(Problem.warning(
+                    ProblemCode.REDIS_CONFIG_NOT_PERSISTED,
+                    "A restart would lose these accounts, which are in no file: " + lost + ".",
+                    accountsFile != null
+                            ? "Run ACL SAVE on this server."
+                            : "Write their lines of ACL LIST into " + file + "."));
         }
     }
 

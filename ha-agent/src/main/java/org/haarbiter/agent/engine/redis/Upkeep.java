@@ -10,6 +10,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.process.ConnectionReset;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
 import org.jspecify.annotations.Nullable;
@@ -146,12 +148,14 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
-    /** The server's problems, as sentences for an operator. */
-    List<String> problems() {
-        List<String> all = new ArrayList<>(checked.problems());
+    /** The server's problems. */
+    List<Problem> problems() {
+        List<Problem> all = new ArrayList<>(checked.problems());
         if (pausedSeconds > 0) {
-            all.add("its clients' writes have waited for " + pausedSeconds
-                    + " s, since somebody has given CLIENT PAUSE: CLIENT UNPAUSE ends it");
+            all.add(Problem.critical(
+                    ProblemCode.REDIS_WRITES_PAUSED,
+                    "Writes have been blocked for " + pausedSeconds + " s by a CLIENT PAUSE.",
+                    "Run CLIENT UNPAUSE on this server."));
         }
         DiskCanary watching = canary;
         if (watching != null && canaryStarted) {
@@ -159,15 +163,15 @@ final class Upkeep implements AutoCloseable {
                     .filter(Objects::nonNull)
                     .forEach(all::add);
         }
-        String unavailable = reset.unavailable();
+        Problem unavailable = reset.unavailable();
         if (unavailable != null) {
             all.add(unavailable);
         }
         return all;
     }
 
-    /** The faults that would keep the server from being a primary, as sentences for an operator. */
-    List<String> obstacles() {
+    /** The faults that would keep the server from being a primary. */
+    List<Problem> obstacles() {
         return checked.obstacles();
     }
 

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -19,11 +21,15 @@ class RebuildMarkerTest {
         Path state = directory.resolve("state");
         RebuildMarker marker = new RebuildMarker(state);
         assertThat(marker.note()).isNull();
-        assertThat(marker.sentence()).isNull();
+        assertThat(marker.problem(false)).isNull();
+        assertThat(marker.problem(true)).returns(ProblemCode.REBUILD_IN_PROGRESS, Problem::code);
         marker.write(DONOR, "2026-01-02 03:04:05.678");
         for (RebuildMarker one : new RebuildMarker[] {marker, new RebuildMarker(state)}) {
             assertThat(one.note()).isEqualTo(new RebuildMarker.Note("10.0.1.22:3306", "2026-01-02 03:04:05.678"));
-            assertThat(one.sentence()).contains("isn't whole", "10.0.1.22:3306", "rebuilding");
+            assertThat(one.problem(false))
+                    .returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code)
+                    .asString()
+                    .contains("10.0.1.22:3306", "rebuilding");
         }
         marker.remove();
         assertThat(marker.note()).isNull();
@@ -33,6 +39,6 @@ class RebuildMarkerTest {
     @Test
     void whatCantBeReadCountsAsThere() throws Exception {
         Files.createDirectories(directory.resolve("rebuilding"));
-        assertThat(new RebuildMarker(directory).sentence()).contains("isn't whole");
+        assertThat(new RebuildMarker(directory).problem(false)).returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code);
     }
 }

@@ -12,6 +12,8 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Following;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Promotion;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -61,7 +63,8 @@ class BackupClusterTest {
         await(seen -> seen.instance().endsWith("second"));
         follow();
         assertThat(await(seen -> seen.priority() == 0).problems())
-                .anyMatch(problem -> problem.contains("compared with the primary at " + primary.address()));
+                .anyMatch(problem -> problem.code() == ProblemCode.ES_DATA_NOT_VERIFIED
+                        && problem.message().contains(primary.address().toString()));
     }
 
     @Test
@@ -72,9 +75,11 @@ class BackupClusterTest {
                         .fitness()
                         .obstacles())
                 .singleElement()
+                .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)
                 .asString()
-                .startsWith("index app-writes-1: index.translog.durability is async (must be request")
-                .endsWith("PUT app-writes-1/_settings {\"index.translog.durability\":\"request\"}");
+                .contains(
+                        "app-writes-1 is async",
+                        "PUT app-writes-1/_settings {\"index.translog.durability\":\"request\"}");
 
         backup.durability.put("app-writes-1", "request");
         await(seen -> seen.fitness().obstacles().isEmpty());

@@ -2,19 +2,31 @@ package org.haarbiter.agent.engine.mysql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.List;
-import org.haarbiter.words.Fitness;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 
 class FindingsTest {
 
     @Test
-    void aRebuildIsToldByCommandsThatCanBePasted() {
-        assertThat(Fitness.UNKNOWN
-                        .withObstacles(List.of(Findings.REBUILD))
-                        .named("shop", "db2")
-                        .obstacles())
-                .containsExactly("take it out (hactl fence shop db2 --reason ...)"
-                        + " and rebuild it (hactl rebuild shop db2 --no-wait --reason ...)");
+    void aDelayedReplicaIsPromotedLastButIsNotBlocked() {
+        Findings found = new Findings();
+        found.late(3_600, "STOP SLAVE");
+        assertThat(found.isLastChoice()).isTrue();
+        assertThat(found.obstacles()).isEmpty();
+        assertThat(found.problems()).map(Problem::code).containsExactly(ProblemCode.DELAYED_REPLICA);
+    }
+
+    @Test
+    void aMissingSourcePluginBlocksOnlyASemiSyncReplica() {
+        Findings semiSync = new Findings();
+        new SemiSync(false, true, true, false).judge(semiSync);
+        assertThat(semiSync.obstacles()).map(Problem::code).containsExactly(ProblemCode.SEMI_SYNC_PLUGIN_MISSING);
+        assertThat(semiSync.problems()).isEmpty();
+
+        Findings async = new Findings();
+        new SemiSync(false, true, false, false).judge(async);
+        assertThat(async.obstacles()).isEmpty();
+        assertThat(async.problems()).isEqualTo(semiSync.obstacles());
     }
 }

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Setup;
 import org.junit.jupiter.api.Test;
 
@@ -31,8 +33,10 @@ class AccountDigestsTest {
         assertThat(new AccountDigests().digests(List.of(turned), OWN, "7.0.4", "secret"))
                 .isEqualTo(one);
         assertThat(of("secret", APP.replace("#aa", "#ac")).differences(one, "cache-1"))
-                .containsExactly("once promoted it would refuse clients: accounts that aren't as on cache-1: app"
-                        + " (ACL SETUSER here, with what ACL LIST says there)");
+                .singleElement()
+                .returns(ProblemCode.ACCOUNT_DRIFT, Problem::code)
+                .asString()
+                .contains("cache-1: app.", "ACL SETUSER");
         assertThat(of("secret", APP.replace("+@read", "+get")).differences(one, "cache-1"))
                 .hasSize(1);
         assertThat(of("another", APP).differences(one, "cache-1")).isEmpty();

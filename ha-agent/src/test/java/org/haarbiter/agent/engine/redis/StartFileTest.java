@@ -7,6 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,14 +23,14 @@ class StartFileTest {
         return new StartFile(Files.write(directory.resolve("redis.conf"), List.of(lines)));
     }
 
-    private static List<String> losses(StartFile file) {
-        List<String> found = new ArrayList<>();
+    private static List<Problem> losses(StartFile file) {
+        List<Problem> found = new ArrayList<>();
         file.losses("7.0.15", "no", ACCOUNTS, found);
         return found;
     }
 
-    private static List<String> lossesOfLog(StartFile file, String version) {
-        List<String> found = new ArrayList<>();
+    private static List<Problem> lossesOfLog(StartFile file, String version) {
+        List<Problem> found = new ArrayList<>();
         file.losses(version, "yes", List.of("user default off resetchannels -@all"), found);
         return found;
     }
@@ -44,9 +47,9 @@ class StartFileTest {
             assertThat(lossesOfLog(file, "8.0.6"))
                     .as(rights)
                     .singleElement()
+                    .returns(ProblemCode.REDIS_AOF_DROPS_TRANSACTIONS, Problem::code)
                     .asString()
-                    .startsWith("a restart would drop all transactions")
-                    .contains("write 'user default off ~* &* +@all' into " + directory.resolve("redis.conf"));
+                    .contains("Write 'user default off ~* &* +@all' into " + directory.resolve("redis.conf"));
             assertThat(lossesOfLog(file, "9.1.1")).hasSize(1);
             assertThat(lossesOfLog(file, "9.1.2")).isEmpty();
             assertThat(losses(file("user app on +@all", "user default off" + rights)))
@@ -59,7 +62,7 @@ class StartFileTest {
                 .contains("ACL SETUSER default off ~* &* +@all, then ACL SAVE");
         // As it is now, where the file can't be read.
         assertThat(lossesOfLog(file("appendonly yes", "aclfile missing.acl"), "7.0.15"))
-                .anyMatch(told -> told.contains("drop all transactions"));
+                .anyMatch(told -> told.code() == ProblemCode.REDIS_AOF_DROPS_TRANSACTIONS);
     }
 
     @Test
@@ -71,7 +74,11 @@ class StartFileTest {
         Files.writeString(directory.resolve("users.acl"), "user app on +@all\n");
         assertThat(losses(file("aclfile users.acl"))).isEmpty();
         Files.writeString(directory.resolve("users.acl"), "user default off\n");
-        assertThat(losses(file("aclfile users.acl"))).singleElement().asString().endsWith("app: ACL SAVE");
+        assertThat(losses(file("aclfile users.acl")))
+                .singleElement()
+                .returns(ProblemCode.REDIS_CONFIG_NOT_PERSISTED, Problem::code)
+                .asString()
+                .contains(": app.", "ACL SAVE");
     }
 
     /** It is often for the server's user only. How the server starts is known without it. */
@@ -79,6 +86,9 @@ class StartFileTest {
     void anUnreadableFileOfAccountsHidesNothingElse() throws IOException {
         StartFile file = file("replicaof 127.0.0.1 1", "aclfile missing.acl");
         assertThat(file.follows()).isEqualTo("127.0.0.1 1");
-        assertThat(losses(file)).singleElement().asString().startsWith("note: whether a restart keeps its accounts");
+        assertThat(losses(file))
+                .singleElement()
+                .returns(ProblemCode.REDIS_CONFIG_UNREADABLE, Problem::code)
+                .returns(Severity.INFO, Problem::severity);
     }
 }

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.acts;
 
 import java.time.Instant;
+import java.util.stream.Collectors;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Suitability;
@@ -23,6 +24,7 @@ import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
@@ -84,7 +86,9 @@ final class SwitchCommands {
         }
         return heard.sighting().rebuilding()
                 ? member + " can't be promoted: its data isn't whole: "
-                        + String.join("; ", heard.sighting().problems())
+                        + heard.sighting().problems().stream()
+                                .map(Problem::text)
+                                .collect(Collectors.joining(" "))
                 : null;
     }
 

@@ -11,6 +11,8 @@ import java.util.TreeSet;
 import org.haarbiter.wire.WireLimits;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
@@ -160,17 +162,23 @@ public final class ClusterSightings {
     }
 
     /** The problems of the node that speaks for the cluster, and the problems of the other nodes. */
-    private List<String> problems(Sighting speaker, long sinceNanos) {
-        List<String> problems = new ArrayList<>(speaker.problems());
+    private List<Problem> problems(Sighting speaker, long sinceNanos) {
+        List<Problem> problems = new ArrayList<>(speaker.problems());
         ClusterNode own = speaker.node();
         nodes.forEach((name, said) -> {
             if (own != null && name.equals(own.name())) {
                 return;
             }
             if (said.arrivedNanos() < sinceNanos) {
-                problems.add("nothing is heard of the agent of node " + name);
+                problems.add(Problem.warning(
+                        ProblemCode.AGENT_UNREACHABLE,
+                        "The agent of node " + name + " is unreachable.",
+                        "Check that ha-agent runs beside that node and can reach the masters."));
             } else if (said.state() != ServerState.RUNNING) {
-                problems.add("node " + name + " " + words(said));
+                problems.add(Problem.warning(
+                        ProblemCode.CLUSTER_NODE_UNHEALTHY,
+                        Problem.sentence("Node " + name + " " + words(said)),
+                        "Check the node's log, and restart it if it has exited or is hung."));
             }
         });
         return problems;

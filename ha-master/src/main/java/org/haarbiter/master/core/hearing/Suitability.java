@@ -44,21 +44,25 @@ public final class Suitability {
     public static @Nullable String unfitness(View view, Member member) {
         Heard last = view.heard().get(member.name());
         if (last != null && !last.sighting().fitness().obstacles().isEmpty()) {
-            return last.sighting().fitness().obstacles().get(0);
+            return last.sighting().fitness().obstacles().get(0).text();
         }
         Unreached why = unreached(view, member.name());
         return why == null ? null : "no replica could follow it: " + why.reason();
     }
 
+    /** True unless a setting of the member's agent or server forbids its automatic promotion. */
+    public static boolean allowedBySettings(View view, Member member) {
+        Heard last = view.heard().get(member.name());
+        // What the log has follows the settings while there is a primary: its peers are those that may be promoted.
+        return last == null
+                ? member.electable()
+                : last.sighting().electable() && (member.electable() || view.primaryEnded());
+    }
+
     /** The setting or order that forbids a member's automatic promotion; null if there is none. */
     public static @Nullable String forbidden(View view, Member member) {
         String name = member.name();
-        Heard last = view.heard().get(name);
-        // What the log has follows the settings while there is a primary: its peers are those that may be promoted.
-        boolean allowed = last == null
-                ? member.electable()
-                : last.sighting().electable() && (member.electable() || view.primaryEnded());
-        if (!allowed) {
+        if (!allowedBySettings(view, member)) {
             return "settings forbid its promotion (electable of its agent, replica-priority of Redis)";
         }
         if (view.adopted().outOfService(name)) {

@@ -25,6 +25,7 @@ import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.master.core.state.Streak;
 import org.haarbiter.master.core.state.Switches;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
@@ -74,12 +75,16 @@ public final class Adoption {
         }
         String unexpected = unlikeExpected(view);
         if (unexpected != null) {
-            return new Hold("not adopted: " + unexpected + " (hactl group forget " + view.name()
-                    + " --reason ... ends the waiting)" + Advice.adopts(view, "", "adopts it as it is"));
+            return new Hold(
+                    "not adopted: " + unexpected,
+                    Advice.adopts(view, "", "To adopt the group as it is")
+                            .after(Advice.run("To stop waiting", "group forget " + view.name())
+                                    .remedy()));
         }
         if (members.size() < 2) {
-            return new Hold("not adopted: " + (members.isEmpty() ? "no member is" : "only one member is") + " heard of"
-                    + Advice.adopts(view, "", "adopts it"));
+            return new Hold(
+                    "not adopted: " + (members.isEmpty() ? "no member is" : "only one member is") + " heard of",
+                    Advice.adopts(view, "", "To adopt the group anyway"));
         }
         long settledSince =
                 Math.max(view.leadership().leaderSinceNanos(), view.leadership().listeningSinceNanos());
@@ -101,24 +106,31 @@ public final class Adoption {
         }
         if (heads.size() != 1) {
             boolean streamed = members.get(0).sighting().positionKind().streamed();
-            return new Hold("not adopted: " + heads.size()
-                    + (streamed ? " members take writes (" : " members follow nobody (")
-                    + String.join(
-                            ", ", heads.stream().map(h -> h.sighting().member()).toList())
-                    + "), so it isn't clear which is the primary"
-                    + Advice.adopts(view, "", "says it"));
+            return new Hold(
+                    "not adopted: " + heads.size()
+                            + (streamed ? " members take writes (" : " members follow nobody (")
+                            + String.join(
+                                    ", ",
+                                    heads.stream()
+                                            .map(h -> h.sighting().member())
+                                            .toList())
+                            + "), so it isn't clear which is the primary",
+                    Advice.adopts(view, "", "To name the primary"));
         }
         Heard head = heads.get(0);
-        List<String> obstacles = head.sighting().fitness().obstacles();
+        List<Problem> obstacles = head.sighting().fitness().obstacles();
         if (!obstacles.isEmpty()) {
             // Once adopted it would be fenced and opened by an agent that can't do either.
             return new Hold(
-                    "not adopted: " + head.sighting().member() + " can't do a primary's work: " + obstacles.get(0));
+                    "not adopted: " + head.sighting().member() + " can't do a primary's work: "
+                            + obstacles.get(0).message(),
+                    Advice.of(obstacles.get(0)));
         }
         if (!head.sighting().historyComplete() && !head.sighting().writable()) {
-            return new Hold("not adopted: " + head.sighting().member()
-                    + " was restarted and may have dropped acknowledged writes"
-                    + Advice.adopts(view, " --accept-data-loss", "adopts it"));
+            return new Hold(
+                    "not adopted: " + head.sighting().member()
+                            + " was restarted and may have dropped acknowledged writes",
+                    Advice.adopts(view, " --accept-data-loss", "To accept data loss"));
         }
         for (Heard heard : members) {
             Sighting s = heard.sighting();
@@ -138,8 +150,9 @@ public final class Adoption {
                         "not adopted: " + s.member() + " and " + head.sighting().member() + " are different engines");
             }
             if (!head.received().covers(heard.received()) && !head.sighting().writable()) {
-                return new Hold("not adopted: " + Membership.surplus(heard, head)
-                        + Advice.adopts(view, " --accept-data-loss", "adopts it without that"));
+                return new Hold(
+                        "not adopted: " + Membership.surplus(heard, head),
+                        Advice.adopts(view, " --accept-data-loss", "To adopt the group without those writes"));
             }
         }
         if (view.nowNanos() - settledSince < Limits.nanos(view.limits().waits().adoptMillis())) {

@@ -6,47 +6,79 @@ import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands that a sentence recommends to an operator, in brackets. They are complete, with group, member and
- * {@code --reason ...}, so that they can be pasted as they are.
+ * What an operator can do about a rule that blocks.
+ *
+ * @param remedy complete sentences; commands in them have group, member and {@code --reason ...}, so that they can be pasted. Empty if
+ *     there is nothing to do
+ * @param command the arguments of the {@code hactl} command in the remedy, as in {@link Problem#command}; empty if there is none
  */
-final class Advice {
-    private Advice() {}
+public record Advice(String remedy, String command) {
+    /** There is nothing to do. */
+    public static final Advice NONE = new Advice("", "");
 
-    /**
-     * Advice for an operator when no proof can be had: bring back the server that took writes last, which loses nothing, or accept a
-     * loss. Empty if neither can be done.
-     */
-    static String overrides(View view) {
-        Group group = view.adopted();
-        String steadyPrimary = group.phase() instanceof Phase.Steady ? group.primary() : null;
-        List<String> ways = new ArrayList<>();
-        String wroteLast = group.history().lineage().opened();
-        if (group.members().containsKey(wroteLast)
-                && !group.outOfService(wroteLast)
-                && !view.in(ServerState.RUNNING, wroteLast)) {
-            ways.add("bring " + wroteLast + " back");
-        }
-        String member = newest(view, steadyPrimary);
-        if (member != null) {
-            ways.add("hactl promote " + group.name() + " " + member + " --accept-data-loss --reason ... overrides");
-        }
-        return ways.isEmpty() ? "" : " (" + String.join("; ", ways) + ")";
+    /** The remedy and command of a problem. */
+    static Advice of(Problem problem) {
+        return new Advice(problem.remedy(), problem.command());
     }
 
     /**
-     * The command with which an operator names the primary of a group that isn't adopted; empty while no member answers.
+     * The advice to run one command.
      *
-     * @param does the command's effect, as the end of the sentence
+     * @param purpose the start of the sentence, such as {@code To end the pause}
+     * @param command the arguments of {@code hactl}, without {@code --reason}
      */
-    static String adopts(View view, String options, String does) {
+    public static Advice run(String purpose, String command) {
+        return new Advice(purpose + ", run 'hactl " + command + " --reason ...'.", command);
+    }
+
+    /** A problem without a subject that has this remedy and command. */
+    public Problem problem(ProblemCode code, Severity severity, String message) {
+        return new Problem(code, severity, "", message, remedy, command);
+    }
+
+    /** This advice, preceded by another sentence. */
+    public Advice after(String sentence) {
+        return new Advice(appendTo(sentence), command);
+    }
+
+    /** The text, followed by the remedy. */
+    String appendTo(String text) {
+        return remedy.isEmpty() ? text : Problem.sentence(text) + " " + remedy;
+    }
+
+    /**
+     * Advice for an operator when no proof can be had: bring back the server that took writes last, which loses nothing, or accept a
+     * loss. {@link #NONE} if neither can be done.
+     */
+    static Advice overrides(View view) {
+        Group group = view.adopted();
+        String steadyPrimary = group.phase() instanceof Phase.Steady ? group.primary() : null;
+        String member = newest(view, steadyPrimary);
+        Advice promote = member == null
+                ? NONE
+                : run("To accept data loss", "promote " + group.name() + " " + member + " --accept-data-loss");
+        String wroteLast = group.history().lineage().opened();
+        boolean mayReturn = group.members().containsKey(wroteLast)
+                && !group.outOfService(wroteLast)
+                && !view.in(ServerState.RUNNING, wroteLast);
+        return mayReturn ? promote.after("Bring " + wroteLast + " back.") : promote;
+    }
+
+    /**
+     * The command with which an operator names the primary of a group that isn't adopted; {@link #NONE} while no member answers.
+     *
+     * @param purpose as in {@link #run}
+     */
+    static Advice adopts(View view, String options, String purpose) {
         String member = newest(view, null);
-        return member == null
-                ? ""
-                : " (hactl promote " + view.name() + " " + member + options + " --reason ... " + does + ")";
+        return member == null ? NONE : run(purpose, "promote " + view.name() + " " + member + options);
     }
 
     /** The member that holds the most, among the members that answer and whose data is whole. */

@@ -191,7 +191,7 @@ public final class Choice {
                             + " nowhere");
         }
         return new Hold(
-                "no proof that nothing is lost: " + (gap != null ? gap : noCandidate(sealed)) + Advice.overrides(view));
+                "no proof that nothing is lost: " + (gap != null ? gap : noCandidate(sealed)), Advice.overrides(view));
     }
 
     /**
@@ -226,10 +226,12 @@ public final class Choice {
             List<Heard> drained =
                     candidates.stream().filter(view::knowsStreamsEnd).toList();
             if (drained.isEmpty()) {
-                return new Hold("no proof that nothing is lost: "
-                        + candidates.get(0).sighting().member()
-                        + " hasn't been told yet how far its stream goes since "
-                        + stopped + Advice.overrides(view));
+                return new Hold(
+                        "no proof that nothing is lost: "
+                                + candidates.get(0).sighting().member()
+                                + " hasn't been told yet how far its stream goes since "
+                                + stopped,
+                        Advice.overrides(view));
             }
             candidates = drained;
         }
@@ -240,10 +242,11 @@ public final class Choice {
             if (close.isEmpty()) {
                 return old != null && Candidacy.mayBeAgain(view, old, sealing)
                         ? choose(view, old, old.received(), sealed, "its own history is the newest, and it is back")
-                        : new Hold(candidates.stream()
+                        : new Hold(
+                                candidates.stream()
                                         .map(candidate -> String.valueOf(view.beyondBound(candidate)))
-                                        .collect(Collectors.joining("; "))
-                                + Advice.overrides(view));
+                                        .collect(Collectors.joining("; ")),
+                                Advice.overrides(view));
             }
             candidates = close;
         }
@@ -285,13 +288,13 @@ public final class Choice {
                 ? null
                 : view.beyondBound(old);
         if (beyond != null) {
-            return new Hold(beyond + Advice.overrides(view));
+            return new Hold(beyond, Advice.overrides(view));
         }
         return old != null
                         && Candidacy.mayBeAgain(view, old, sealing)
                         && Holders.coversAll(view, old.received(), sealed)
                 ? choose(view, old, old.received(), sealed, "no replica could take over, and it is back")
-                : new Hold(noCandidate(sealed) + Advice.overrides(view));
+                : new Hold(noCandidate(sealed), Advice.overrides(view));
     }
 
     /**
@@ -309,11 +312,15 @@ public final class Choice {
 
     private static Hold comeBackAlone(View view, String member) {
         Group group = view.adopted();
-        return new Hold(member
-                + " was restarted and came back without its history, and whoever followed it would lose what"
-                + " it has: waiting until all of "
-                + String.join(", ", group.followers().stream().map(Member::name).toList())
-                + " are sealed" + Advice.overrides(view));
+        return new Hold(
+                member
+                        + " was restarted and came back without its history, and whoever followed it would lose what"
+                        + " it has: waiting until all of "
+                        + String.join(
+                                ", ",
+                                group.followers().stream().map(Member::name).toList())
+                        + " are sealed",
+                Advice.overrides(view));
     }
 
     /** Describes the writes that the old primary had and the candidate lacks, as far as they are known. */

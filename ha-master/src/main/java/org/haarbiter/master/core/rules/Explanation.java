@@ -9,9 +9,15 @@ import org.haarbiter.master.core.hearing.View;
  *
  * @param rule the rule
  * @param outcome {@code acts}, {@code holds}, {@code passes} or {@code not asked}
- * @param sentence the evidence, or the reason that stopped the rule
+ * @param reason the evidence, or the reason that stopped the rule
+ * @param advice what an operator can do about a rule that blocks
  */
-public record Explanation(Rule rule, String outcome, String sentence) {
+public record Explanation(Rule rule, String outcome, String reason, Advice advice) {
+
+    /** The reason, followed by the remedy. */
+    public String sentence() {
+        return advice.appendTo(reason);
+    }
 
     /** Each rule's verdict, in order. */
     public static List<Explanation> all(View view) {
@@ -19,14 +25,16 @@ public record Explanation(Rule rule, String outcome, String sentence) {
         boolean ended = false;
         for (Rule rule : Rule.values()) {
             if (ended || (view.group() == null && rule != Rule.ADOPT)) {
-                explanations.add(new Explanation(rule, "not asked", ""));
+                explanations.add(new Explanation(rule, "not asked", "", Advice.NONE));
                 continue;
             }
             Verdict verdict = rule.check(view);
             ended = !(verdict instanceof Verdict.Pass);
-            String outcome =
-                    verdict instanceof Verdict.Act ? "acts" : verdict instanceof Verdict.Hold ? "holds" : "passes";
-            explanations.add(new Explanation(rule, outcome, verdict.sentence()));
+            String outcome = verdict instanceof Verdict.Act ? "acts" : "passes";
+            explanations.add(
+                    verdict instanceof Verdict.Hold hold
+                            ? new Explanation(rule, "holds", hold.reason(), hold.advice())
+                            : new Explanation(rule, outcome, verdict.sentence(), Advice.NONE));
         }
         return explanations;
     }

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.List;
+import java.util.stream.Collectors;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Act;
@@ -13,6 +14,7 @@ import org.haarbiter.master.core.state.MemberEntries.MemberJoined;
 import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
 import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
@@ -209,7 +211,8 @@ final class Membership {
                 continue;
             }
             if (s.rebuilding()) {
-                waiting = s.member() + "'s data isn't whole: " + String.join("; ", s.problems());
+                waiting = s.member() + "'s data isn't whole: "
+                        + s.problems().stream().map(Problem::text).collect(Collectors.joining(" "));
                 continue;
             }
             if (known != null && known.donor() != null && !knowsOfItsRebuild(view, known, heard, primary)) {

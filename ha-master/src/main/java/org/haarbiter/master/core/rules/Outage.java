@@ -54,8 +54,9 @@ final class Outage {
                     full.stream().filter(heard -> electable(view, heard)).toList();
             String other = full.isEmpty() ? notKnownToBeEmpty(view) : null;
             if (other != null) {
-                return new Hold("all followers are empty, as " + group.primary() + " is, and " + other
-                        + " may have data" + Advice.overrides(view));
+                return new Hold(
+                        "all followers are empty, as " + group.primary() + " is, and " + other + " may have data",
+                        Advice.overrides(view));
             }
             if (full.isEmpty() && Candidacy.mayBeAgain(view, old, sealing)) {
                 return Choice.choose(
@@ -75,14 +76,16 @@ final class Outage {
                     String name = newest.get(0).sighting().member();
                     return new Hold(
                             name + " has newer data than " + best.sighting().member()
-                                    + ", and isn't promoted by itself: " + Suitability.unfit(view, group.member(name))
-                                    + Advice.overrides(view));
+                                    + ", and isn't promoted by itself: " + Suitability.unfit(view, group.member(name)),
+                            Advice.overrides(view));
                 }
                 Heard ranOn = mayHoldMore(view, best, able);
                 if (ranOn != null) {
-                    return new Hold(group.primary() + " came back empty, and it isn't known whether "
-                            + best.sighting().member() + ", which was restarted, has all that "
-                            + ranOn.sighting().member() + " has" + Advice.overrides(view));
+                    return new Hold(
+                            group.primary() + " came back empty, and it isn't known whether "
+                                    + best.sighting().member() + ", which was restarted, has all that "
+                                    + ranOn.sighting().member() + " has",
+                            Advice.overrides(view));
                 }
                 return Choice.choose(
                         view,
@@ -95,9 +98,12 @@ final class Outage {
             }
         }
         return lost > 0
-                ? new Hold(group.primary() + " was restarted and " + kept(lost) + " (the limit is "
-                        + group.policy().maxLagMillis() + " ms; hactl promote " + group.name() + " "
-                        + group.primary() + " --accept-data-loss --reason ... overrides)")
+                ? new Hold(
+                        group.primary() + " was restarted and " + kept(lost) + " (the limit is "
+                                + group.policy().maxLagMillis() + " ms)",
+                        Advice.run(
+                                "To accept data loss",
+                                "promote " + group.name() + " " + group.primary() + " --accept-data-loss"))
                 : null;
     }
 

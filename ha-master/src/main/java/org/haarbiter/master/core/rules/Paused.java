@@ -65,7 +65,8 @@ final class Paused {
         Pause pause = view.pause();
         return pause == null
                 ? new Pass("not paused")
-                : new Hold("paused by " + pause.by() + ": " + pause.reason() + " (hactl resume " + view.pauseScope()
-                        + " --reason ... ends it)");
+                : new Hold(
+                        "paused by " + pause.by() + ": " + pause.reason(),
+                        Advice.run("To end the pause", "resume " + view.pauseScope()));
     }
 }

@@ -1,18 +1,17 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.stream.Collectors;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,20 +19,38 @@ import org.jspecify.annotations.Nullable;
  * {@code status}, metrics and the Sentinel port show it.
  *
  * @param candidates the names of the replicas that could take over automatically
- * @param unfit every other replica, by name, with the reason and the remedy
  * @param spare how many replicas may be lost before a failover isn't possible any more; negative if too few are left
- * @param missing why no failover could end well, as a sentence with the remedy; null if a failover could
+ * @param obstacles every reason why no failover could succeed, without a subject; empty if a failover could. A pause and the {@link
+ *     #cooldown} are not among them, since they do not stop a manual failover
+ * @param advice what an operator can do about the first obstacle once the primary is lost. Unlike the obstacle's own remedy it may
+ *     accept data loss
  */
-public record Readiness(
-        List<String> candidates,
-        SortedMap<String, String> unfit,
-        int spare,
-        @Nullable String missing) {
+public record Readiness(List<String> candidates, int spare, List<Problem> obstacles, Advice advice) {
 
     /** Copies the collections. */
     public Readiness {
         candidates = List.copyOf(candidates);
-        unfit = Collections.unmodifiableSortedMap(new TreeMap<>(unfit));
+        obstacles = List.copyOf(obstacles);
+    }
+
+    /** The first obstacle with its {@link #advice}, as text; null if a failover could succeed. */
+    public @Nullable String missing() {
+        return obstacles.isEmpty() ? null : advice.appendTo(obstacles.get(0).message());
+    }
+
+    /** The cooldown that delays the next automatic failover of an adopted group, without a subject; null if there is none. */
+    public static @Nullable Problem cooldown(View view) {
+        long remaining = view.blockedMillis();
+        if (remaining == 0) {
+            return null;
+        }
+        int failovers = view.adopted().history().streak().failovers();
+        return Advice.run("To clear the cooldown", "ack " + view.name())
+                .problem(
+                        ProblemCode.FAILOVER_COOLDOWN,
+                        Severity.WARNING,
+                        "Failover cooldown: " + remaining + " ms remaining after "
+                                + (failovers == 1 ? "a failover." : failovers + " consecutive failovers."));
     }
 
     /** Judges an adopted group. Same view, same answer. */
@@ -41,22 +58,17 @@ public record Readiness(
         Group group = view.adopted();
         boolean open = PlannedSwitch.primaryIsWell(view, group);
         List<String> candidates = new ArrayList<>();
-        TreeMap<String, String> unfit = new TreeMap<>();
+        List<String> unfit = new ArrayList<>();
         for (Member follower : group.followers()) {
             String reason = reason(view, follower, open);
             if (reason == null) {
                 candidates.add(follower.name());
             } else {
-                unfit.put(follower.name(), reason);
+                unfit.add(reason);
             }
         }
-        int reachable = reachable(view);
-        int needed = needed(group);
-        return new Readiness(
-                candidates,
-                unfit,
-                reachable - needed,
-                missing(view, reachable, needed, candidates.isEmpty() ? words(unfit) : null));
+        String reasons = unfit.isEmpty() ? "the group has none" : String.join("; ", unfit);
+        return of(view, candidates, candidates.isEmpty() ? reasons : null);
     }
 
     /**
@@ -67,7 +79,7 @@ public record Readiness(
         Group group = view.adopted();
         Heard heard = view.heardOf(target);
         String beyond = heard == null || group.durability() != Durability.BOUNDED ? null : view.beyondBound(heard);
-        return missing(view, reachable(view), needed(group), beyond);
+        return of(view, List.of(), beyond).missing();
     }
 
     /** The number of replicas that must be reachable for a failover. */
@@ -88,48 +100,64 @@ public record Readiness(
                 .count();
     }
 
-    private static @Nullable String missing(View view, int reachable, int needed, @Nullable String nobody) {
+    /**
+     * Collects the obstacles.
+     *
+     * @param noCandidate why no replica is eligible; null if one is
+     */
+    private static Readiness of(View view, List<String> candidates, @Nullable String noCandidate) {
         Group group = view.adopted();
+        int reachable = reachable(view);
+        int needed = needed(group);
+        List<Problem> obstacles = new ArrayList<>();
         if (group.losslessByAcknowledgements() && group.acknowledgers() == 0) {
-            return "it isn't known that its commits waited for acknowledgements, so a switch could lose writes"
-                    + Advice.overrides(view);
+            obstacles.add(Problem.critical(
+                    ProblemCode.SEMI_SYNC_NOT_ACTIVE,
+                    "Commits of " + group.primary()
+                            + " are not known to wait for acknowledgements, so a failover could lose writes.",
+                    "Check that semi-sync replication is installed and that replicas are attached."));
         }
         if (reachable < needed) {
-            return reachable < view.reachableFollowers().size()
-                    ? "only " + reachable + " of the " + needed
-                            + " replicas that are needed are known to hold all that they"
-                            + " acknowledged (wait until the others have caught up)"
-                    : "only " + reachable + " of the " + needed + " replicas that are needed can be reached"
-                            + " (bring replicas up)";
+            String few = "Only " + reachable + " of the " + needed + " replicas that a failover needs ";
+            obstacles.add(
+                    reachable < view.reachableFollowers().size()
+                            ? Problem.critical(
+                                    ProblemCode.TOO_FEW_REPLICAS,
+                                    few + "are known to have all writes that they acknowledged.",
+                                    "Wait until the others have caught up.")
+                            : Problem.critical(
+                                    ProblemCode.TOO_FEW_REPLICAS, few + "are reachable.", "Bring replicas up."));
         }
-        return nobody == null ? null : "no replica could take over: " + nobody + Advice.overrides(view);
+        if (noCandidate != null) {
+            obstacles.add(Problem.critical(
+                    ProblemCode.NO_ELIGIBLE_CANDIDATE,
+                    Problem.sentence("No replica could take over: " + noCandidate),
+                    "Make at least one replica eligible."));
+        }
+        Advice advice = obstacles.isEmpty()
+                ? Advice.NONE
+                : obstacles.get(0).code() == ProblemCode.TOO_FEW_REPLICAS
+                        ? Advice.of(obstacles.get(0))
+                        : Advice.overrides(view);
+        return new Readiness(candidates, reachable - needed, obstacles, advice);
     }
 
+    /** Why a replica is not eligible, including its name; null if it is. */
     private static @Nullable String reason(View view, Member follower, boolean open) {
         String name = follower.name();
         Heard heard = view.heardOf(name);
         if (heard == null || !view.in(ServerState.RUNNING, name)) {
-            return "it isn't known to run";
+            return name + ": it isn't known to run";
         }
         String unfit = Suitability.unfit(view, follower);
         if (unfit != null) {
-            return unfit;
+            return name + ": " + unfit;
         }
         if (open && !heard.replicates() && !view.attaching()) {
             return heard.sighting().receiving()
-                    ? "it doesn't apply what it receives"
-                    : "it receives nothing from " + view.adopted().primary();
+                    ? name + ": it doesn't apply what it receives"
+                    : name + ": it receives nothing from " + view.adopted().primary();
         }
         return view.adopted().durability() == Durability.BOUNDED ? view.beyondBound(heard) : null;
-    }
-
-    private static String words(SortedMap<String, String> unfit) {
-        return unfit.isEmpty()
-                ? "the group has none"
-                : unfit.entrySet().stream()
-                        .map(each -> each.getValue().startsWith(each.getKey() + " ")
-                                ? each.getValue()
-                                : each.getKey() + ": " + each.getValue())
-                        .collect(Collectors.joining("; "));
     }
 }

@@ -7,6 +7,7 @@ import org.haarbiter.master.core.rules.Verdict.Hold;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
@@ -32,17 +33,14 @@ final class Start {
 
     /** Begins a switch only where it could end well: enough replicas can be sealed, or one can be promoted. */
     static Verdict ifReachable(View view, Trigger trigger, String cause) {
-        Group group = view.adopted();
-        String unready = Readiness.of(view).missing();
-        if (unready != null) {
-            return new Hold(cause + "; but " + unready);
+        Readiness readiness = Readiness.of(view);
+        if (!readiness.obstacles().isEmpty()) {
+            return new Hold(
+                    Problem.sentence(cause) + " " + readiness.obstacles().get(0).message(), readiness.advice());
         }
-        long blocked = view.blockedMillis();
-        if (blocked > 0) {
-            return new Hold(cause + "; but the group has failed over before ("
-                    + group.history().streak().failovers()
-                    + " in a row), and waits another " + blocked + " ms (hactl ack " + group.name()
-                    + " --reason ... ends the wait)");
+        Problem cooldown = Readiness.cooldown(view);
+        if (cooldown != null) {
+            return new Hold(Problem.sentence(cause) + " " + cooldown.message(), Advice.of(cooldown));
         }
         return inTurn(view, trigger, cause);
     }

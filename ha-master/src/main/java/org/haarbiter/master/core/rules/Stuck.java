@@ -11,6 +11,7 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.words.Position;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
@@ -32,16 +33,18 @@ final class Stuck {
         if (candidate == null || view.openedNanos() != Long.MAX_VALUE) {
             return new Hold(waiting);
         }
-        List<String> obstacles = candidate.sighting().fitness().obstacles();
-        List<String> problems = obstacles.isEmpty() ? candidate.sighting().problems() : obstacles;
+        List<Problem> obstacles = candidate.sighting().fitness().obstacles();
+        List<Problem> problems = obstacles.isEmpty() ? candidate.sighting().problems() : obstacles;
         long stalled = view.stalledNanos();
         if (stalled < (obstacles.isEmpty() ? PATIENCE_NANOS : KNOWN_NANOS)) {
             return new Hold(waiting);
         }
-        String why = problems.isEmpty() ? "it has applied nothing for " + stalled / 1_000_000 + " ms" : problems.get(0);
+        String why = problems.isEmpty()
+                ? "it has applied nothing for " + stalled / 1_000_000 + " ms"
+                : problems.get(0).text();
         String other = readyToOpen(view, candidate);
         return other == null
-                ? new Hold(waiting + ": " + why + Advice.overrides(view))
+                ? new Hold(waiting + ": " + why, Advice.overrides(view))
                 : Start.now(
                         view,
                         Trigger.CANDIDATE_LOST,

@@ -14,12 +14,27 @@ public sealed interface Verdict {
     /**
      * The rule applies and holds all later rules back.
      *
+     * @param reason why the rule blocks
+     * @param advice what an operator can do about it
      * @param forTurn whether the rule would act if fewer other groups were switching
      * @param untilNanos when the rule is to be asked again, even if nothing is heard until then; {@link Long#MAX_VALUE} for no such time
      */
-    record Hold(String sentence, boolean forTurn, long untilNanos) implements Verdict {
-        Hold(String sentence) {
-            this(sentence, false, Long.MAX_VALUE);
+    record Hold(String reason, Advice advice, boolean forTurn, long untilNanos) implements Verdict {
+        Hold(String reason) {
+            this(reason, Advice.NONE);
+        }
+
+        Hold(String reason, Advice advice) {
+            this(reason, advice, false, Long.MAX_VALUE);
+        }
+
+        Hold(String reason, boolean forTurn, long untilNanos) {
+            this(reason, Advice.NONE, forTurn, untilNanos);
+        }
+
+        @Override
+        public String sentence() {
+            return advice.appendTo(reason);
         }
     }
 

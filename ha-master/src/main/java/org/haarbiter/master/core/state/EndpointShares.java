@@ -6,15 +6,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 
 /**
  * Each endpoint's share of the client traffic of an {@link EndpointGroup}. A region's clients are sent to the first of its sites
  * that has a served endpoint. Traffic beyond that site's capacity goes to the next sites. Immutable.
  *
  * @param perMille each endpoint's part of a region's traffic, by region (empty name: clients of no region) and endpoint; never 0
- * @param limits sentences about capacities that keep traffic from where it would go; empty if none do
+ * @param limits the capacities that keep traffic from where it would go; empty if none do
  */
-public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMille, List<String> limits) {
+public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMille, List<Problem> limits) {
 
     /** The parts in one unit of load: enough to divide the smallest load among the most endpoints with the most different weights. */
     private static final long PARTS = 1_000_000;
@@ -84,7 +86,7 @@ public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMi
                 }
             }
         }
-        List<String> limits = new ArrayList<>();
+        List<Problem> limits = new ArrayList<>();
         TreeMap<String, SortedMap<String, Integer>> shares = new TreeMap<>();
         wishes.forEach((region, wish) -> {
             long without = wish.told ? wish.left / PARTS : 0;
@@ -96,7 +98,10 @@ public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMi
             }
             String limit = limit(group, region, wish, without);
             if (!limit.isEmpty()) {
-                limits.add(limit);
+                limits.add(Problem.warning(
+                        ProblemCode.ENDPOINT_CAPACITY_EXCEEDED,
+                        limit + ".",
+                        "Restore or add endpoints, or raise their capacity."));
             }
             long all = wish.given.values().stream().mapToLong(Long::longValue).sum();
             TreeMap<String, Integer> parts = new TreeMap<>();
@@ -157,7 +162,7 @@ public record EndpointShares(SortedMap<String, SortedMap<String, Integer>> perMi
         if (!wish.told || (without == 0 && elsewhere.isEmpty())) {
             return "";
         }
-        String of = "the clients of " + (region.isEmpty() ? "no region" : "region " + region) + " send "
+        String of = "The clients of " + (region.isEmpty() ? "no region" : "region " + region) + " send "
                 + group.loads().get(region);
         return of
                 + (elsewhere.isEmpty()

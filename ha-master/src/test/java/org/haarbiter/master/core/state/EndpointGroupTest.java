@@ -7,6 +7,8 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.master.core.state.CheckedEndpoint.Order;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 
 class EndpointGroupTest {
@@ -230,7 +232,10 @@ class EndpointGroupTest {
         assertThat(lost.perMille().get("north")).isEqualTo(Map.of("n-a", 666, "s-a", 333));
         assertThat(lost.perMille().get("south")).isEqualTo(Map.of("s-a", 1000));
         assertThat(lost.limits())
-                .containsExactly("the clients of region north send 600, more than n-a can hold: the rest goes to s-a");
+                .singleElement()
+                .returns(ProblemCode.ENDPOINT_CAPACITY_EXCEEDED, Problem::code)
+                .asString()
+                .contains("region north send 600, more than n-a can hold: the rest goes to s-a");
         assertThat(two.found("n-a", "s-a").addresses(REGIONS))
                 .containsEntry("north", List.of("10.0.0.1", "10.0.0.3"))
                 .containsEntry("south", List.of("10.0.0.3"));
@@ -239,7 +244,10 @@ class EndpointGroupTest {
         EndpointShares site = EndpointShares.of(two.found("s-a"), REGIONS);
         assertThat(site.perMille().get("north")).isEqualTo(Map.of("s-a", 1000));
         assertThat(site.limits())
-                .containsExactly("the clients of region north send 600, 400 more than all that are served can hold");
+                .singleElement()
+                .returns(ProblemCode.ENDPOINT_CAPACITY_EXCEEDED, Problem::code)
+                .asString()
+                .contains("region north send 600, 400 more than all that are served can hold");
     }
 
     @Test
@@ -252,9 +260,10 @@ class EndpointGroupTest {
         EndpointShares shares = EndpointShares.of(two.found("n-a", "s-a"), REGIONS);
         assertThat(shares.perMille().get("south")).isEqualTo(Map.of("s-a", 1000));
         assertThat(shares.limits())
+                .extracting(Problem::message)
                 .anyMatch(limit -> limit.contains("region north")
                         && limit.contains("and 400 more than all that are served can hold"));
-        assertThat(shares.limits()).noneMatch(limit -> limit.contains("region south"));
+        assertThat(shares.limits()).extracting(Problem::message).noneMatch(limit -> limit.contains("region south"));
     }
 
     @Test
