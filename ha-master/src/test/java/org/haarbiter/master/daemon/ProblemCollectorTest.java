@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.haarbiter.admin.GroupSummary;
+import org.haarbiter.admin.OutageView;
 import org.haarbiter.admin.StatusView;
+import org.haarbiter.admin.WhyView;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
@@ -57,6 +59,14 @@ class ProblemCollectorTest {
                 List.of(problems),
                 null,
                 new GroupSummary.Terms(5, "lossless", "none", false),
-                null);
+                new WhyView.Proof(
+                        1,
+                        "switchover",
+                        "db2",
+                        "db1",
+                        "alice",
+                        0,
+                        new OutageView(0, 5L, null, 5L, false, null),
+                        false));
     }
 }
