@@ -447,7 +447,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                                 .asString()
                                 .contains("AKE", "CONFIG SET notify-keyspace-events ''"));
 
-        // An agent of before may not read accounts: nothing else is wrong then.
+        // An agent without the right may not read accounts: nothing else is wrong then.
         seats.remove(1).close();
         try (Jedis root = server.connect(Account.ROOT)) {
             root.aclSetUser(Account.AGENT.user(), "-acl|list");
