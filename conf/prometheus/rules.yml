@@ -146,8 +146,9 @@ groups:
           description: "Its agent reports it. Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
           runbook_url: "docs/troubleshooting.md#troubleshooting"
       # A pause is deliberate. The two other codes, and a group without a writable primary, have alerts of their own.
+      # A group often cannot fail over while an operator works on it. That must not page.
       - alert: ArbiterCriticalProblem
-        expr: max by (group, code) (ha_problems{severity="critical", code!~"FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED"}) > 0 unless on (group) ha_group_writable == 0
+        expr: max by (group, code) (ha_problems{severity="critical", code!~"FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED"}) > 0 unless on (group) ha_group_writable == 0 unless on (group, code) (ha_problems{code=~"TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"} and on (group) ha_problems{code=~"MEMBER_IN_DOWNTIME|MEMBER_OUT_OF_SERVICE|REBUILD_IN_PROGRESS|FAILOVER_PAUSED"})
         for: 1m
         labels: {severity: critical}
         annotations:

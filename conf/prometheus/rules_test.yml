@@ -408,6 +408,33 @@ tests:
               summary: "Critical problem TLS_CERTIFICATE_REJECTED"
               description: "Run 'hactl status' for the message and 'hactl explain TLS_CERTIFICATE_REJECTED' for the fix."
               runbook_url: "docs/troubleshooting.md#troubleshooting"
+  - name: ArbiterCriticalProblem ignores only the failover obstacles of groups under maintenance
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="shop", code="MEMBER_IN_DOWNTIME", severity="info"}', values: '1x30'}
+      - {series: 'ha_problems{group="shop", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="shop", code="WRITES_WAITING_FOR_ACKS", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="cart", code="MEMBER_OUT_OF_SERVICE", severity="warning"}', values: '1x30'}
+      - {series: 'ha_problems{group="cart", code="NO_ELIGIBLE_CANDIDATE", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="mail", code="FAILOVER_PAUSED", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="mail", code="SEMI_SYNC_NOT_ACTIVE", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="news", code="REBUILD_IN_PROGRESS", severity="warning"}', values: '1x30'}
+      - {series: 'ha_problems{group="news", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="bank", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCriticalProblem
+        exp_alerts:
+          - exp_labels: {group: "shop", code: "WRITES_WAITING_FOR_ACKS", severity: "critical"}
+            exp_annotations:
+              summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
+              description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
+              runbook_url: "docs/troubleshooting.md#troubleshooting"
+          - exp_labels: {group: "bank", code: "TOO_FEW_REPLICAS", severity: "critical"}
+            exp_annotations:
+              summary: "Critical problem TOO_FEW_REPLICAS in bank"
+              description: "Run 'hactl status' for the message and 'hactl explain TOO_FEW_REPLICAS' for the fix."
+              runbook_url: "docs/troubleshooting.md#troubleshooting"
   - name: ArbiterCriticalProblem is quiet
     interval: 10s
     input_series:
