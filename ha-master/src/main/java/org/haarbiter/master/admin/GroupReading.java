@@ -117,8 +117,11 @@ final class GroupReading {
                 problems.add(Advice.run("To end the downtime", "downtime " + name + " " + member + " --end")
                         .problem(ProblemCode.MEMBER_IN_DOWNTIME, Severity.INFO, Problem.sentence(message))
                         .about(member));
-                // They are expected, so they neither degrade the group nor raise an alert.
-                read.problems().forEach(problem -> problems.add(problem.withSeverity(Severity.INFO)));
+                // They are expected, so they neither degrade the group nor raise an alert. A second writer never is.
+                for (Problem problem : read.problems()) {
+                    problems.add(
+                            problem.code() == ProblemCode.SPLIT_BRAIN ? problem : problem.withSeverity(Severity.INFO));
+                }
             }
         }
         // The state is decided before the pause and the cooldown are added: they delay a failover of a group that is
@@ -1083,6 +1086,12 @@ final class GroupReading {
         if (group == null) {
             return;
         }
+        if (s.writable() && !role.equals("primary")) {
+            found.add(Problem.critical(
+                    ProblemCode.SPLIT_BRAIN,
+                    "The server is writable but is not the primary. Its agent has been told to fence it.",
+                    "Check the agent's log."));
+        }
         Orders.Fenced order = group.maintenance().orders().fenced().get(s.member());
         if (order != null) {
             found.add(Advice.run("To return it to service", "unfence " + name + " " + s.member())
@@ -1103,12 +1112,6 @@ final class GroupReading {
                         "Run 'hactl why " + name + "' to see what the arbiter is waiting for."));
             }
             return;
-        }
-        if (s.writable()) {
-            found.add(Problem.critical(
-                    ProblemCode.SPLIT_BRAIN,
-                    "The server is writable but is not the primary. Its agent has been told to fence it.",
-                    "Check the agent's log."));
         }
         if (!steady || !primaryIsOpen()) {
             return;
