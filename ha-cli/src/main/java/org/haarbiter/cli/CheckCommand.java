@@ -31,8 +31,12 @@ final class CheckCommand extends ArbiterCommand {
     private static final List<Path> AGENTS =
             List.of(Path.of("/usr/sbin/ha-agent"), Path.of("/usr/lib/ha-arbiter/agent/bin/ha-agent"));
 
-    /** The fleet status includes these problems of endpoint groups, on which no database group depends. */
-    private static final Set<ProblemCode> ENDPOINT_CODES = Set.of(
+    /**
+     * The problems of the fleet status that do not count for a single group. No database group depends on an endpoint group, and a
+     * group reports a pause itself if the pause applies to it.
+     */
+    private static final Set<ProblemCode> FLEET_ONLY_CODES = Set.of(
+            ProblemCode.FAILOVER_PAUSED,
             ProblemCode.ENDPOINT_UNHEALTHY,
             ProblemCode.ENDPOINT_UNCHECKED,
             ProblemCode.ENDPOINT_CHECKS_DISAGREE,
@@ -78,7 +82,7 @@ final class CheckCommand extends ArbiterCommand {
                 ? CheckReport.of(fleet.problems(), readAll(client, fleet.groups(), local))
                 : CheckReport.of(
                         fleet.problems().stream()
-                                .filter(problem -> !ENDPOINT_CODES.contains(problem.code()))
+                                .filter(problem -> !FLEET_ONLY_CODES.contains(problem.code()))
                                 .toList(),
                         List.of(read(client, only, local)));
         if (hactl().forMachines()) {

@@ -102,6 +102,17 @@ class CheckCommandTest {
     }
 
     @Test
+    void aSitePauseCountsOnlyForTheGroupsThatItPauses() {
+        arbiter.addGroup("mail", 3);
+        arbiter.server("mail/db-1").site = "south";
+        arbiter.settle();
+        assertThat(hactl("pause", "--site", "south", "--reason=a test").code()).isZero();
+
+        assertThat(hactl("check", "mail").code()).isEqualTo(ExitCode.CRITICAL);
+        assertThat(hactl("check", "orders").out()).endsWith("No problems.\n");
+    }
+
+    @Test
     void aCooldownIsReported() {
         arbiter.server("orders/db-1").state = ServerState.DEAD;
         arbiter.settle();
