@@ -49,7 +49,7 @@ final class SourceRefusal {
             obstacles.add(Problem.warning(
                     ProblemCode.REBUILD_REQUIRED,
                     "The replica is missing transactions that " + now.source() + " has purged.",
-                    "Rebuild the member."));
+                    "Rebuild the member with hactl rebuild."));
         }
         return new Fitness(
                         obstacles,
