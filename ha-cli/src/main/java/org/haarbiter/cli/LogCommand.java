@@ -140,7 +140,7 @@ final class LogCommand extends ArbiterCommand {
                 List<EventView> events = events(client.read(client.get(path + part), LogView.class));
                 for (EventView event : events) {
                     if (begun || sinceMillis > 0) {
-                        print(client, event);
+                        printEvent(event);
                     }
                     seen = Math.max(seen, event.index());
                 }
@@ -171,7 +171,7 @@ final class LogCommand extends ArbiterCommand {
         return events;
     }
 
-    private void print(AdminClient client, EventView event) throws CliException {
+    private void printEvent(EventView event) throws CliException {
         if (hactl().forMachines()) {
             hactl().print(AdminClient.write(event));
         } else {

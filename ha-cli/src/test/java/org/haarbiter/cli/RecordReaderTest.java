@@ -82,7 +82,9 @@ class RecordReaderTest {
                     .isEqualTo(problem);
         }
         assertThat(reader.read(
-                        "{\"code\": \"LATER\", \"severity\": \"critical\", \"message\": \"New.\"}", Problem.class))
+                        "{\"code\": \"LATER\", \"severity\": \"critical\", \"message\": \"New.\","
+                                + " \"subject\": \"\", \"remedy\": \"\", \"command\": \"\"}",
+                        Problem.class))
                 .isEqualTo(Problem.critical(ProblemCode.UNKNOWN_PROBLEM, "New.", ""));
         assertThatThrownBy(() -> reader.read("{\"code\": \"DISK_FULL\", \"severity\": \"bad\"}", Problem.class))
                 .isInstanceOf(IOException.class)

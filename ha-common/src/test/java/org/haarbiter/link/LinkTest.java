@@ -32,6 +32,7 @@ import org.haarbiter.wire.WireLimits;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Heartbeat;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -324,7 +325,8 @@ class LinkTest {
                     () -> String.valueOf(LinkTrial.problem(endpoint, null, "g", "m", 15_000)));
             try (Socket accepted = other.accept()) {
                 accepted.getOutputStream().write(delimited(withVersion(LinkWriter.pong(), version)));
-                assertThat(problem.get()).isEqualTo(FormatVersion.peerMismatch("the master", version));
+                assertThat(problem.get())
+                        .contains(ProblemCode.FORMAT_VERSION_MISMATCH.name(), "format version " + version);
             }
         }
     }

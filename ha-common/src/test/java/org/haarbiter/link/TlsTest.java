@@ -239,7 +239,7 @@ class TlsTest {
         assertThat(bare.anyMaster().problem(named("ha-arbiter://master/m1"))).isNotNull();
         assertThat(bare.rules().siblingOf(bare.own()).problem(named("ha-arbiter://eu/agent/g/other")))
                 .isNotNull();
-        assertThat(bare.weaknesses()).singleElement(STRING).contains("names no cluster", "make-certs.sh --cluster");
+        assertThat(bare.weaknesses()).extracting(Problem::code).containsExactly(ProblemCode.TLS_CERTIFICATE_REJECTED);
     }
 
     @Test
