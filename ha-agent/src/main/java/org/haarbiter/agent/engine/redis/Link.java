@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.agent.engine.Patience;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.exceptions.JedisConnectionException;
@@ -18,6 +19,9 @@ final class Link implements AutoCloseable {
 
     /** The command that lists, one on each line, the clients that aren't replicas and listen to no channel. */
     static final String[] CLIENTS = {"CLIENT", "LIST", "TYPE", "normal"};
+
+    /** How often a wait beyond its deadline checks the remaining time, which may be withdrawn. */
+    private static final long RECHECK_NANOS = 50_000_000;
 
     private final Links links;
     private final AnswerSocket socket;
@@ -126,10 +130,18 @@ final class Link implements AutoCloseable {
      * @return the answers in order; an error among them is a {@link JedisDataException}
      */
     List<Object> await(long deadlineNanos) throws RedisProblem {
+        return await(deadlineNanos, Patience.NONE);
+    }
+
+    private List<Object> await(long deadlineNanos, Patience patience) throws RedisProblem {
         while (outstanding > 0) {
-            socket.until(deadlineNanos);
+            long extraNanos = Math.min(RECHECK_NANOS, patience.leftNanos());
+            socket.until(extraNanos > 0 ? Math.max(deadlineNanos, System.nanoTime() + extraNanos) : deadlineNanos);
             try {
                 if (!socket.awaitInput()) {
+                    if (patience.leftNanos() > 0) {
+                        continue;
+                    }
                     throw RedisProblem.noAnswer("no answer in time");
                 }
                 answers.add(one());
@@ -162,22 +174,30 @@ final class Link implements AutoCloseable {
      * {@code FAILOVER} that keeps the server from obeying: it goes on for ever if its target can't be reached.
      */
     List<Object> all(long deadlineNanos, List<String[]> commands) throws RedisProblem {
+        return all(deadlineNanos, Patience.NONE, commands);
+    }
+
+    /**
+     * The same, but waits beyond the deadline while patience is left. A caller that retried instead would discard each late response, and
+     * never see a slow server comply.
+     */
+    List<Object> all(long deadlineNanos, Patience patience, List<String[]> commands) throws RedisProblem {
         if (outstanding()) {
-            await(deadlineNanos);
+            await(deadlineNanos, patience);
         }
         send(commands);
-        List<Object> said = await(deadlineNanos);
+        List<Object> said = await(deadlineNanos, patience);
         if (said.stream()
                 .noneMatch(one -> one instanceof JedisDataException && text(one).contains("while failing over"))) {
             return said;
         }
         send(List.<String[]>of(END_FAILOVER));
-        Object ended = await(deadlineNanos).get(0);
+        Object ended = await(deadlineNanos, patience).get(0);
         if (ended instanceof JedisDataException) {
             return said;
         }
         send(commands);
-        return await(deadlineNanos);
+        return await(deadlineNanos, patience);
     }
 
     /** As {@link #all}; the first error is thrown. */

@@ -147,12 +147,13 @@ final class Orders {
     private void closeOrKill(Attached target, Patience patience) throws EngineException {
         String why;
         int opened = openings.count();
+        Patience whileAlive = () -> target.process().look() == null ? patience.leftNanos() : 0;
         do {
             try {
                 // Mostly it is open. Where this process has only just started, its own login mustn't pass for a server
                 // that doesn't obey.
                 fencing.prepare(target, System.nanoTime() + FENCE_LOGIN_NANOS);
-                boolean was = stopWritesPatiently(target);
+                boolean was = stopWritesPatiently(target, whileAlive);
                 openings.closedByCommand(opened);
                 if (was) {
                     cutClients(fencing, target);
@@ -177,14 +178,14 @@ final class Orders {
      * Stops writes, and allows more time to a server that takes none anyway. Its answer may wait behind the clients that the agent
      * itself is cutting.
      */
-    private boolean stopWritesPatiently(Attached target) throws RedisProblem {
+    private boolean stopWritesPatiently(Attached target, Patience patience) throws RedisProblem {
         try {
-            return stopWrites(target, System.nanoTime() + ASK_NANOS);
+            return stopWrites(target, System.nanoTime() + ASK_NANOS, patience);
         } catch (RedisProblem e) {
             if (e.kind() != RedisProblem.Kind.NO_ANSWER || !openings.closed()) {
                 throw e;
             }
-            return stopWrites(target, System.nanoTime() + CLOSED_NANOS);
+            return stopWrites(target, System.nanoTime() + CLOSED_NANOS, patience);
         }
     }
 
@@ -193,28 +194,30 @@ final class Orders {
      *
      * @return true if the server was a primary
      */
-    private boolean stopWrites(Attached target, long deadline) throws RedisProblem {
+    private boolean stopWrites(Attached target, long deadline, Patience patience) throws RedisProblem {
         try {
-            return refuse(target, deadline);
+            return refuse(target, deadline, patience);
         } catch (RedisProblem e) {
             if (!e.is("BUSY")) {
                 throw e;
             }
             endScript(fencing, target, e, deadline);
-            return refuse(target, deadline);
+            return refuse(target, deadline, patience);
         }
     }
 
-    private boolean refuse(Attached target, long deadline) throws RedisProblem {
+    private boolean refuse(Attached target, long deadline, Patience patience) throws RedisProblem {
         long start = System.nanoTime();
-        List<Object> said = fencing.all(target, deadline, new String[] {"INFO", "replication"}, new String[] {
-            "CONFIG", "SET", "replica-read-only", "yes"
-        });
+        List<String[]> commands = List.of(
+                new String[] {"INFO", "replication"}, new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
+        List<Object> said = fencing.with(target, deadline, link -> link.all(deadline, patience, commands));
         Link.check(said.get(0));
         ServerInfo info = ServerInfo.parse(Link.text(said.get(0)));
         boolean primary = info.primary();
         if (primary) {
-            fencing.run(target, deadline, STOP_FOLLOWING);
+            List<String[]> demote = List.<String[]>of(STOP_FOLLOWING);
+            Link.check(fencing.with(target, deadline, link -> link.all(deadline, patience, demote))
+                    .get(0));
         }
         if (!info.readOnly()) {
             // Else it matters to nobody whether the setting could be made.
