@@ -26,6 +26,9 @@ final class WriteAvailabilityTracker {
     /** True if the primary's newest report says that it serves no writes. */
     private boolean stopped;
 
+    /** True if the primary's newest report calls it writable, but its probes or commits have stalled for the heartbeat timeout. */
+    private boolean stalled;
+
     private long primaryReportNanos = NEVER;
     private long anyReportNanos = NEVER;
     private long leaseGrantedNanos = NEVER;
@@ -37,6 +40,7 @@ final class WriteAvailabilityTracker {
     /** Starts again for a new primary, of which nothing is known yet. */
     void primaryChanged(long nowNanos) {
         stopped = false;
+        stalled = false;
         primaryReportNanos = NEVER;
         leaseGrantedNanos = NEVER;
         mayHaveServedUntil(nowNanos);
@@ -86,8 +90,9 @@ final class WriteAvailabilityTracker {
     void primaryReported(Heard primary) {
         Sighting report = primary.sighting();
         long arrivedNanos = primary.arrivedNanos();
-        // An agent reports an exit or a fence at once, so writes stopped now and not at the previous heartbeat.
-        boolean servedUntilNow = serves(report) || (!stopped && arrivedNanos - primaryReportNanos < timeoutNanos);
+        // An agent reports an exit or a fence at once, so writes stopped now, unless they had stalled before.
+        boolean servedUntilNow =
+                serves(report) || (!stopped && !stalled && arrivedNanos - primaryReportNanos < timeoutNanos);
         boolean unknown = report.state() == ServerState.UNKNOWN;
         if (unknown) {
             mayHaveServedUntil(arrivedNanos);
@@ -101,6 +106,7 @@ final class WriteAvailabilityTracker {
             // A hang that no stalled probe dates, such as that of a disk, began at an unknown time.
             lowerBound = !probeStalled && report.state() == ServerState.HUNG;
             long blockedNanos = Limits.nanos(report.waitingMillis());
+            stalled = probeStalled || blockedNanos >= timeoutNanos;
             if (blockedNanos >= timeoutNanos) {
                 servedNanos = Math.min(servedNanos, arrivedNanos - blockedNanos);
             }
