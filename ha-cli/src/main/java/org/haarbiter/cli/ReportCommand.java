@@ -96,9 +96,9 @@ final class ReportCommand extends ArbiterCommand {
                     Long.toString(outage.epoch()),
                     Paint.orDash(outage.site()),
                     outage.planned() ? "planned" : "failure",
-                    outage.from(),
+                    Paint.orDash(outage.from()),
                     Paint.orDash(outage.to()),
-                    outage.by(),
+                    Paint.orDash(outage.by()),
                     outage.cause()));
         }
         List<List<String>> phases = new ArrayList<>();

@@ -59,11 +59,11 @@ public record ReportView(
      * @param epoch the epoch of the switch that began with the outage; if that switch failed, another one ended the outage
      * @param site where the primary was
      * @param planned true if an operator wanted the switch, and the primary was healthy
-     * @param from the primary before
+     * @param from the primary before; empty if the switch began before the report's period
      * @param to the primary after; empty while there is none
      * @param outage the whole outage, even if it began before the report's period; up to now if it isn't over
      * @param over writes are taken again
-     * @param by the rule or the operator
+     * @param by the rule or the operator; empty if the switch began before the report's period
      * @param cause the cause, as a sentence
      */
     public record Outage(

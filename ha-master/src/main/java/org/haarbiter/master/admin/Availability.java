@@ -137,8 +137,11 @@ final class Availability {
                 }
                 case CANDIDATE_CHOSEN -> chosen = event.details().getOrDefault("candidate", "");
                 case SWITCH_COMPLETED -> {
-                    if (started != null && ongoing != null) {
-                        outage(group, started, ongoing, primary, chosen, at, true);
+                    WriteOutage ended = ongoing != null ? ongoing : WriteOutage.of(event);
+                    if (ended != null) {
+                        // If the switch began before the period, the first known primary is the new one.
+                        String next = started == null ? primary : chosen;
+                        outage(group, started, event.epoch(), ended, primary, next, at, true);
                     }
                     if (!chosen.isEmpty() && !chosen.equals(primary)) {
                         cell(group, primary).observed += Math.max(0, at - Math.max(since, from));
@@ -162,8 +165,9 @@ final class Availability {
         measured.values()
                 .forEach(one -> one.forEach((name, millis) ->
                         phases.computeIfAbsent(name, k -> new ArrayList<>()).add(millis)));
-        if (started != null && ongoing != null) {
-            outage(group, started, ongoing, primary, "", to, false);
+        WriteOutage unfinished = ongoing != null ? ongoing : group.switches().outage();
+        if (unfinished != null) {
+            outage(group, started, group.epoch(), unfinished, primary, "", to, false);
         }
         cell(group, primary).observed += Math.max(0, to - Math.max(since, from));
     }
@@ -178,8 +182,21 @@ final class Availability {
         return group.primary();
     }
 
+    /**
+     * Counts an outage.
+     *
+     * @param started null if the switch began before the period, whose events are the only ones read
+     * @param lastEpoch the epoch to report in that case
+     */
     private void outage(
-            Group group, AuditEvent started, WriteOutage outage, String primary, String next, long end, boolean over) {
+            Group group,
+            @Nullable AuditEvent started,
+            long lastEpoch,
+            WriteOutage outage,
+            String primary,
+            String next,
+            long end,
+            boolean over) {
         if (end < from) {
             return;
         }
@@ -196,15 +213,15 @@ final class Availability {
         if (site == null || site.equals(siteOf(group, primary))) {
             outages.add(new ReportView.Outage(
                     group.name(),
-                    started.epoch(),
+                    started == null ? lastEpoch : started.epoch(),
                     siteOf(group, primary),
                     outage.planned(),
-                    primary,
+                    started == null ? "" : primary,
                     next,
                     SwitchLog.outageView(outage, end, null),
                     over,
-                    started.by(),
-                    started.text()));
+                    started == null ? "" : started.by(),
+                    started == null ? "the switch began before this period" : started.text()));
         }
     }
 

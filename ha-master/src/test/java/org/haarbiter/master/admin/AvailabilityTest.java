@@ -18,6 +18,8 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Standing;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
@@ -129,6 +131,43 @@ class AvailabilityTest {
         started(1_000, 2, "db-1", failure(5_000, false, 1_000));
         event(1_200, 2, "switch-completed");
         assertThat(report("").groups().get(0).downMillis()).isEqualTo(1_200);
+    }
+
+    @Test
+    void aSwitchThatBeganBeforeThePeriodCountsUntilItEnds() {
+        event(30_000, 2, "switch-completed", failure(100, false, -5_000).details());
+
+        ReportView report = report("");
+        assertThat(report.groups().get(0).downMillis()).isEqualTo(30_000);
+        assertThat(report.outages())
+                .extracting(one -> one.outage().totalMillis(), ReportView.Outage::from, ReportView.Outage::to)
+                .containsExactly(tuple(35_100L, "", "db-1"));
+    }
+
+    @Test
+    void aSwitchThatIsStuckForTheWholePeriodMakesTheGroupUnavailable() {
+        ClusterState stuck = new SwitchEntries.SwitchStarted(
+                        "orders",
+                        1,
+                        Trigger.PRIMARY_DEAD,
+                        false,
+                        null,
+                        null,
+                        false,
+                        1,
+                        false,
+                        "rule PRIMARY_DEAD",
+                        "it ended",
+                        Detection.NONE,
+                        new TreeMap<>(),
+                        10_000)
+                .applyTo(orders(), 2);
+
+        ReportView report = Availability.of(List.of(), stuck, FACTS, null, null, 50_000, 100_000);
+        assertThat(report.groups().get(0).availability()).isZero();
+        assertThat(report.outages())
+                .extracting(one -> one.outage().totalMillis(), ReportView.Outage::epoch, ReportView.Outage::over)
+                .containsExactly(tuple(90_000L, 2L, false));
     }
 
     @Test
