@@ -65,7 +65,7 @@ class MastersIT {
         work = RESOURCES.work();
         // m2's log lies on a disk of its own from the start; it is filled, and made read-only, in the last tests.
         smallDisk = Files.createDirectories(work.resolve("m2").resolve("raft"));
-        if (Privileges.isRoot()) {
+        if (Privileges.canMount()) {
             run("mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", smallDisk.toString());
             RESOURCES.add(() -> run("umount", "-l", smallDisk.toString()));
         }
@@ -286,7 +286,7 @@ class MastersIT {
     @Test
     @Order(7)
     void aMasterWhoseDiskIsFullStopsAndTheOthersGoOn() throws IOException, InterruptedException {
-        Privileges.assumeRoot("mount a small tmpfs");
+        Privileges.assumeMounts("mount a small tmpfs");
         Path filler = smallDisk.resolve("filler");
         fill(filler);
         ServerProcess full = arena.master("m2");
@@ -302,7 +302,7 @@ class MastersIT {
     @Test
     @Order(8)
     void aMasterWhoseDiskHasBecomeReadOnlyDoesNotStartAndTheOthersGoOn() throws IOException, InterruptedException {
-        Privileges.assumeRoot("mount a small tmpfs");
+        Privileges.assumeMounts("mount a small tmpfs");
         int said = Files.readString(work.resolve("m2").resolve("log")).length();
         ServerProcess robbed = arena.master("m2");
         // A disk with files that are open for writing can't be remounted.

@@ -34,7 +34,7 @@ class SystemdIT {
     /** The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in docs/install.md. */
     @Test
     void anAgentThatIsKilledOrStandsStillHasItsServerFencedAndARestartIsNotNoticed() throws Exception {
-        Privileges.assumeRoot("boot a second system");
+        Privileges.assumeMounts("boot a second system");
         Path work = Arena.newWorkDirectory("ha-arbiter-systemd-");
         System.out.println("evidence is kept in " + work + " if this fails");
         Path journal = work.resolve("journal.txt");

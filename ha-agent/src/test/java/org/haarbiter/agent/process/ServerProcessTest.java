@@ -205,13 +205,13 @@ class ServerProcessTest {
     /** A large server keeps its sockets until its memory is freed. Here a second thread keeps them, for as long as the test needs. */
     @Test
     void clientsOfAServerThatIsEndingAreResetAndRefused() throws Exception {
-        Process child = new ProcessBuilder("python3", "-c", """
+        Process child = python("""
                         import ctypes, socket, sys, threading, time
                         server = socket.create_server(('127.66.1.4', 0))
                         threading.Thread(target=time.sleep, args=(600,)).start()
                         print(server.getsockname()[1], flush=True)
                         client = server.accept()
-                        ctypes.CDLL(None).pthread_exit(None)""").start();
+                        ctypes.CDLL(None).pthread_exit(None)""");
         try {
             Endpoint address = new Endpoint(
                     "127.66.1.4", Integer.parseInt(child.inputReader().readLine()));
@@ -243,12 +243,8 @@ class ServerProcessTest {
         try (ConnectionReset reset = new ConnectionReset(address);
                 DeathWatch watch = new DeathWatch(address, 1, reset)) {
             Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
-            Process child = new ProcessBuilder(
-                            "python3",
-                            "-c",
-                            "import socket,time\ns=socket.create_server(('127.66.1.3'," + port
-                                    + "))\nprint('up',flush=True)\ntime.sleep(600)")
-                    .start();
+            Process child = python("import socket,time\ns=socket.create_server(('127.66.1.3'," + port
+                    + "))\nprint('up',flush=True)\ntime.sleep(600)");
             assertThat(child.inputReader().readLine()).isEqualTo("up");
             watch.watch(ServerProcess.of((int) child.pid()));
             child.destroyForcibly().waitFor();
@@ -296,15 +292,19 @@ class ServerProcessTest {
         }
     }
 
-    private static boolean noticedBeforeItsMemoryIsFreed() throws Exception {
-        String touch = "import mmap,sys,time\nm=mmap.mmap(-1,300*1024*1024)\n"
-                + "for i in range(0,len(m),4096): m[i]=1\nprint('up',flush=True)\ntime.sleep(600)";
-        Process child;
+    /** Starts the script, or skips the test if Python is not installed. */
+    private static Process python(String script) {
         try {
-            child = new ProcessBuilder("python3", "-c", touch).start();
+            return new ProcessBuilder("python3", "-c", script).start();
         } catch (IOException e) {
             return Assumptions.abort("needs python3: " + e.getMessage());
         }
+    }
+
+    private static boolean noticedBeforeItsMemoryIsFreed() throws Exception {
+        String touch = "import mmap,sys,time\nm=mmap.mmap(-1,300*1024*1024)\n"
+                + "for i in range(0,len(m),4096): m[i]=1\nprint('up',flush=True)\ntime.sleep(600)";
+        Process child = python(touch);
         BlockingQueue<Long> deaths = new ArrayBlockingQueue<>(10);
         try (BufferedReader up = child.inputReader();
                 ProcessWatch watch = new ProcessWatch(1, (instance, evidence) -> deaths.add(System.nanoTime()))) {
