@@ -26,7 +26,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
-  Every benchmark uses the default timing profile, normal, unless --profile names another.
+  Every benchmark uses the default timing profile, normal, unless --profile names another. faults, load, fleet, storm and growth
+  reuse their processes, so all but their first failovers are warm.
 
   failover   injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
              and servers, and measures their first failover with a client that uses the DNS name. --warm reuses the processes
