@@ -14,8 +14,9 @@ usage: scripts/test.sh [--full]
   --full       Every test, about 45 minutes: also Error Prone, 2,000 seeds, mutants, packages and the browser.
                Also installs Valkey, the newest Redis, RocketMQ, PowerDNS, HAProxy, Chromium, systemd-nspawn and Sentinel clients.
 
-Tests that partition the network or mount a file system need root. For other users they are listed as skipped.
-Maven's complete output goes to target/test.log. The exit code is 0 if no test failed and every skip was expected.
+Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN. Otherwise they are listed as skipped.
+Maven's complete output goes to target/test.log. The exit code is 0 if every class of the tier ran, no test failed,
+and every skip was expected.
 EOF
 }
 
@@ -82,4 +83,4 @@ if [ -d integration-tests/target/lib ]; then
   run_java org.haarbiter.trial.Secrets "$home"/*/target/*-reports || errors+=("The search for passwords in the test reports failed: see above.")
 fi
 say "the $tier tier took $((SECONDS / 60)) min $((SECONDS % 60)) s"
-exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/src/main/java/org/haarbiter/report/TestReport.java "$home" "$log" "${errors[@]}"
+exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/src/main/java/org/haarbiter/report/TestReport.java "$home" "$tier" "$log" "${errors[@]}"

@@ -10,7 +10,9 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,6 +37,9 @@ public final class TestReport {
     private static final Pattern STARTED = Pattern.compile("(?m)\\[INFO\\] Running (org\\.haarbiter\\.[\\w.]+)$");
     private static final Pattern EVIDENCE = Pattern.compile("evidence is kept in (\\S+) if this fails");
 
+    private static final Pattern CLASS =
+            Pattern.compile("(?m)^(?:public )?(abstract )?(?:final )?class \\w+(?:<[^{]*?>)?(?:\\s+extends (\\w+))?");
+
     private final List<ClassTime> classes = new ArrayList<>();
     private final List<String> skips = new ArrayList<>();
     private final List<String> failures = new ArrayList<>();
@@ -45,6 +50,12 @@ public final class TestReport {
     private int unexpectedSkips;
 
     private record ClassTime(String name, double seconds) {}
+
+    /** The tiers of {@code scripts/test.sh}. */
+    enum Tier {
+        GATE,
+        FULL
+    }
 
     /**
      * What a test may need and a machine may lack. A skip is expected only if its reason begins with {@code needs} and one of these
@@ -132,11 +143,12 @@ public final class TestReport {
      * Reads the reports of a run.
      *
      * @param home the checkout; every report under {@code MODULE/target} counts, so those of earlier runs must have been deleted
+     * @param tier decides which test classes must have run
      * @param log Maven's output
      * @param errors what else went wrong in the run, one sentence each; any of them fails it
      * @param missing the prerequisites that this machine lacks
      */
-    TestReport(Path home, String log, List<String> errors, Set<Prerequisite> missing) throws IOException {
+    TestReport(Path home, Tier tier, String log, List<String> errors, Set<Prerequisite> missing) throws IOException {
         this.errors = new ArrayList<>(errors);
         this.missing = missing;
         Set<String> unfinished = new TreeSet<>();
@@ -147,6 +159,14 @@ public final class TestReport {
         classes.forEach(finished -> unfinished.remove(finished.name()));
         for (String name : unfinished) {
             failures.add(simpleName(name) + ": the class started but left no report; its JVM crashed or was killed.");
+        }
+        Set<String> notRun = expectedClasses(home, tier);
+        classes.forEach(finished -> notRun.remove(finished.name()));
+        notRun.removeAll(unfinished);
+        if (!notRun.isEmpty()) {
+            this.errors.add("Test classes that did not run (a system test needs @Tag(\"servers\")): "
+                    + shortened(String.join(
+                            ", ", notRun.stream().map(TestReport::simpleName).toList())));
         }
         if (passed + failures.size() + skips.size() == 0) {
             this.errors.add("No test ran.");
@@ -159,10 +179,10 @@ public final class TestReport {
                 .forEach(evidence::add);
     }
 
-    /** Takes {@code CHECKOUT MAVEN_LOG [ERROR]...}, prints the report, and exits with 1 unless the run succeeded. */
+    /** Takes {@code CHECKOUT gate|full MAVEN_LOG [ERROR]...}, prints the report, and exits with 1 unless the run succeeded. */
     public static void main(String[] arguments) throws IOException {
-        if (arguments.length < 2) {
-            System.err.println("usage: TestReport CHECKOUT MAVEN_LOG [ERROR]..., got " + List.of(arguments));
+        if (arguments.length < 3 || !arguments[1].matches("gate|full")) {
+            System.err.println("usage: TestReport CHECKOUT gate|full MAVEN_LOG [ERROR]..., got " + List.of(arguments));
             System.exit(2);
         }
         Set<Prerequisite> missing = new TreeSet<>();
@@ -171,8 +191,9 @@ public final class TestReport {
                 missing.add(prerequisite);
             }
         }
-        List<String> errors = Arrays.asList(arguments).subList(2, arguments.length);
-        TestReport report = new TestReport(Path.of(arguments[0]), read(Path.of(arguments[1])), errors, missing);
+        List<String> errors = Arrays.asList(arguments).subList(3, arguments.length);
+        Tier tier = Tier.valueOf(arguments[1].toUpperCase(Locale.ROOT));
+        TestReport report = new TestReport(Path.of(arguments[0]), tier, read(Path.of(arguments[2])), errors, missing);
         System.out.print(report.text());
         System.exit(report.succeeded() ? 0 : 1);
     }
@@ -213,6 +234,53 @@ public final class TestReport {
                     .sorted()
                     .toList();
         }
+    }
+
+    /**
+     * The qualified names of the tier's test classes, according to their sources. Maven silently omits a class whose tags do not match,
+     * or whose module does not run Failsafe.
+     */
+    private static Set<String> expectedClasses(Path home, Tier tier) throws IOException {
+        Map<String, String> sources = new TreeMap<>();
+        try (Stream<Path> modules = Files.list(home)) {
+            for (Path root : modules.map(module -> module.resolve("src/test/java"))
+                    .filter(Files::isDirectory)
+                    .toList()) {
+                try (Stream<Path> files = Files.walk(root)) {
+                    for (Path file : files.filter(one -> one.toString().endsWith(".java"))
+                            .toList()) {
+                        String name = root.relativize(file)
+                                .toString()
+                                .replaceFirst("\\.java$", "")
+                                .replace('/', '.');
+                        sources.put(name, read(file));
+                    }
+                }
+            }
+        }
+        Set<String> expected = new TreeSet<>();
+        sources.forEach((name, source) -> {
+            Matcher declaration = CLASS.matcher(source);
+            boolean concrete = declaration.find() && declaration.group(1) == null;
+            boolean inTier =
+                    tier == Tier.FULL || (hasTag(name, "gate", sources) && !hasTag(name, "full-only", sources));
+            if (concrete && (name.endsWith("Test") || (name.endsWith("IT") && inTier))) {
+                expected.add(name);
+            }
+        });
+        return expected;
+    }
+
+    /** True if the tag occurs in the class, or in a superclass in its package. */
+    private static boolean hasTag(String className, String tag, Map<String, String> sources) {
+        String source = sources.getOrDefault(className, "");
+        if (source.contains("@Tag(\"" + tag + "\")")) {
+            return true;
+        }
+        Matcher declaration = CLASS.matcher(source);
+        String superclass = declaration.find() ? declaration.group(2) : null;
+        return superclass != null
+                && hasTag(className.substring(0, className.lastIndexOf('.') + 1) + superclass, tag, sources);
     }
 
     private void addReport(Path file, Path shownAs) throws IOException {
@@ -266,9 +334,10 @@ public final class TestReport {
 
     private static String failureMessage(Element failure) {
         String message = failure.getAttribute("message").strip().replaceAll("\\s+", " ");
-        if (message.isEmpty()) {
-            return failure.getAttribute("type");
-        }
+        return message.isEmpty() ? failure.getAttribute("type") : shortened(message);
+    }
+
+    private static String shortened(String message) {
         return message.length() > MESSAGE_LENGTH ? message.substring(0, MESSAGE_LENGTH) + "..." : message;
     }
 

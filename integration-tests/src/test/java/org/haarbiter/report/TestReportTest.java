@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import org.haarbiter.report.TestReport.Prerequisite;
+import org.haarbiter.report.TestReport.Tier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -127,7 +128,7 @@ class TestReportTest {
 
     @Test
     void anErrorOutsideTheTestsFailsTheRun() throws IOException {
-        TestReport report = new TestReport(home, "", List.of("The build failed."), Set.of());
+        TestReport report = new TestReport(home, Tier.FULL, "", List.of("The build failed."), Set.of());
 
         assertThat(report.succeeded()).isFalse();
         assertThat(report.text()).endsWith("Errors:\n  The build failed.\n\n2 passed, 0 failed, 0 skipped\n");
@@ -135,14 +136,36 @@ class TestReportTest {
 
     @Test
     void aRunWithoutTestsFails() throws IOException {
-        TestReport report = new TestReport(Files.createDirectory(home.resolve("empty")), "", List.of(), Set.of());
+        TestReport report =
+                new TestReport(Files.createDirectory(home.resolve("empty")), Tier.FULL, "", List.of(), Set.of());
 
         assertThat(report.succeeded()).isFalse();
         assertThat(report.text()).contains("No test ran.");
     }
 
+    @Test
+    void aClassOfTheTierThatDidNotRunFailsTheRun() throws IOException {
+        source("QuickTest", "class QuickTest {}");
+        source("OmittedTest", "class OmittedTest {}");
+        source("Contract", "abstract class Contract<S extends Server> {\n    @Tag(\"gate\") void a() {}\n}");
+        source("EngineIT", "class EngineIT extends Contract<Redis> {}");
+        source("NewestIT", "@Tag(\"full-only\")\nclass NewestIT extends Contract<Redis> {}");
+        source("UntaggedIT", "class UntaggedIT {}");
+
+        TestReport gate = new TestReport(home, Tier.GATE, "", List.of(), Set.of());
+
+        assertThat(gate.succeeded()).isFalse();
+        assertThat(gate.text()).contains(": EngineIT, OmittedTest\n");
+        assertThat(report("").text()).contains(": EngineIT, NewestIT, OmittedTest, UntaggedIT\n");
+    }
+
+    private void source(String name, String text) throws IOException {
+        Path directory = Files.createDirectories(home.resolve("module/src/test/java/org/haarbiter"));
+        Files.writeString(directory.resolve(name + ".java"), text);
+    }
+
     private TestReport report(String log, Prerequisite... missing) throws IOException {
-        return new TestReport(home, log, List.of(), Set.of(missing));
+        return new TestReport(home, Tier.FULL, log, List.of(), Set.of(missing));
     }
 
     private void write(String plugin, String name, double seconds, String tests) throws IOException {
