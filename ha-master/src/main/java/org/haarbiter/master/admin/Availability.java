@@ -257,8 +257,9 @@ final class Availability {
         for (Map.Entry<String, List<Double>> phase : phases.entrySet()) {
             List<Double> sorted = new ArrayList<>(phase.getValue());
             Collections.sort(sorted);
-            measured.add(new ReportView.Phase(
-                    phase.getKey(), sorted.size(), sorted.get(sorted.size() / 2), sorted.get(sorted.size() - 1)));
+            int count = sorted.size();
+            double median = (sorted.get((count - 1) / 2) + sorted.get(count / 2)) / 2;
+            measured.add(new ReportView.Phase(phase.getKey(), count, median, sorted.get(count - 1)));
         }
         return new ReportView(
                 facts.cluster(),

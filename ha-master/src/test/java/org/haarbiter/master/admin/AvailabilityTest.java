@@ -113,6 +113,15 @@ class AvailabilityTest {
     }
 
     @Test
+    void medianOfTwoSwitchesIsTheirMean() {
+        started(20_000, 2, "db-1", failure(100, false, 20_000));
+        event(20_900, 2, "switch-completed", "promoted_micros", "600000");
+        started(40_000, 3, "db-2", failure(100, false, 40_000));
+        event(40_300, 3, "switch-completed", "promoted_micros", "200000");
+        assertThat(report("").phases()).contains(new ReportView.Phase("promoted", 2, 400, 600));
+    }
+
+    @Test
     void lowerBoundMarksTheGroupsDowntime() {
         started(20_000, 2, "db-1", failure(100, true, 20_000));
         event(20_900, 2, "switch-completed");
