@@ -22,6 +22,8 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
                               at the end. Three more faults: redis, broker and elasticsearch kill the server of that kind which is in use;
                               site cuts a whole data centre off (needs root)
   --keep                      leave everything running, for hactl to be tried; Ctrl-C ends it
+
+The demo uses the default timing profile, but no cooldown between failovers, so that you can fail one primary after another.
 EOF
 }
 
