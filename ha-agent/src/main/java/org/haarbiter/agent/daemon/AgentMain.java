@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import org.haarbiter.agent.process.SighupHandler;
 import org.haarbiter.logging.Logging;
 import org.haarbiter.settings.SettingsException;
 import org.haarbiter.words.Problem;
@@ -175,7 +176,7 @@ public final class AgentMain {
     private static void run(SettingsFiles files, Path given) throws IOException, InterruptedException {
         AgentProcess process = new AgentProcess(
                 files, ServiceUnit.of(System.getenv(), ProcessHandle.current().pid(), given));
-        Hangup.then(process::reload);
+        SighupHandler.install(process::reload);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(process), "stop"));
         process.run();
     }
