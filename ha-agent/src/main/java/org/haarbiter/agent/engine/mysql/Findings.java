@@ -12,7 +12,7 @@ final class Findings {
 
     /** The steps that repair a running replica whose data differs from its primary's, to complete a sentence. */
     static final String REBUILD =
-            "take the member out of service with 'hactl fence', and rebuild it with 'hactl rebuild' and --no-wait.";
+            "take the member out of service with 'hactl fence', and run 'hactl rebuild' with --no-wait.";
 
     /** Longer values are cut: a message is one line. */
     private static final int LONGEST_VALUE = 30;
