@@ -746,9 +746,16 @@ class OperationsIT {
 
     private static JsonNode json(Arena arena, String... arguments) throws Exception {
         Ended ended = hactl(arena, arguments);
-        assertThat(ended.code()).as(ended.err()).isZero();
-        assertThat(ended.out().lines()).hasSize(1);
-        return new ObjectMapper().readTree(ended.out());
+        assertThat(ended.out().lines()).as(ended.err()).hasSize(1);
+        JsonNode response = new ObjectMapper().readTree(ended.out());
+        // Only check has a severity, and exits by it.
+        int expected = switch (response.path("severity").asText()) {
+            case "warning" -> 8;
+            case "critical" -> 9;
+            default -> 0;
+        };
+        assertThat(ended.code()).as(ended.err()).isEqualTo(expected);
+        return response;
     }
 
     /** A primary that was replaced may have been killed, where writes under way kept it from becoming read-only. */
