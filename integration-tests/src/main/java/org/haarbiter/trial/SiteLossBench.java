@@ -7,6 +7,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -42,6 +44,8 @@ public final class SiteLossBench implements Callable<Integer> {
             System.err.println("--groups: " + groups + " (must be 1 to " + MOST_GROUPS + ")");
             return CommandLine.ExitCode.USAGE;
         }
+        // The agents run in this process, and would print thousands of lines about their lost connections.
+        Logger.getLogger("").setLevel(Level.SEVERE);
         SiteLoss.Outcome outcome = SiteLoss.play(groups, Arena.passingWorkDirectory("ha-arbiter-bench-"), profile, "");
         System.out.println("conditions: profile " + profile + ", first failover of new processes, servers in memory");
         outcome.said().forEach(sentence -> System.out.println("the leader said: " + sentence));
