@@ -517,8 +517,10 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         follow();
         try (Jedis root = replica.server.connect(Account.ROOT)) {
             long deadline = System.nanoTime() + Seat.LIMIT.toNanos();
-            while (!root.info("persistence").contains("aof_rewrite_in_progress:0")
-                    || !root.info("persistence").contains("aof_rewrite_scheduled:0")) {
+            // The rewrite starts when the full resync ends, and a kill during the rewrite loses the new file.
+            List<String> settled =
+                    List.of("master_link_status:up", "aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0");
+            while (!settled.stream().allMatch(root.info()::contains)) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
                 LockSupport.parkNanos(5_000_000);
             }
