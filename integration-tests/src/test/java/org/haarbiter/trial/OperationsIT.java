@@ -552,6 +552,7 @@ class OperationsIT {
                     arena,
                     command.replace("GROUP", GROUP)
                             .replace("NAME", ENDPOINTS)
+                            .replace("CODE", "AGENT_UNREACHABLE")
                             .replace("SITE", "north")
                             .split(" "));
             List<String> fields = new ArrayList<>();
