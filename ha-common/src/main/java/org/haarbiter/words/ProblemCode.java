@@ -136,6 +136,7 @@ public enum ProblemCode {
     // The arbiter cluster, DNS and endpoint groups
     NO_LEADER,
     MASTER_UNREACHABLE,
+    MASTER_COUNT_EVEN,
     NO_GROUPS,
     MASS_FAILURE_SUSPECTED,
     SWITCHES_QUEUED,

@@ -373,6 +373,13 @@ public final class Views {
             problems.add(advice.problem(ProblemCode.MASTER_UNREACHABLE, Severity.WARNING, message)
                     .about(master.name()));
         }
+        if (voters > 0 && voters % 2 == 0) {
+            problems.add(Problem.info(
+                    ProblemCode.MASTER_COUNT_EVEN,
+                    "The arbiter cluster has " + voters + " masters, which tolerate no more failures than "
+                            + (voters - 1) + ".",
+                    "Add or remove one master."));
+        }
         return problems;
     }
 

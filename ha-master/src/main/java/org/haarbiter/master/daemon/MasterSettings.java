@@ -33,6 +33,7 @@ import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.names.OwnZone;
+import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.sentinel.SentinelSettings;
 import org.haarbiter.settings.Credentials;
 import org.haarbiter.settings.OwnerOnlyFile;
@@ -264,11 +265,12 @@ public record MasterSettings(
                 "name",
                 name,
                 "must be one of masters: " + String.join(", ", masters.keySet()));
+        Path dataDirectory = root.path("data-directory");
         root.check(
-                masters.size() % 2 == 1 || root.flag("join", false),
+                masters.size() % 2 == 1 || root.flag("join", false) || JraftNode.isInitialized(dataDirectory),
                 "masters",
                 masters.size() + " masters",
-                "must be 1, 3 or 5: an even number bears no more failures than one less");
+                "must be 1, 3 or 5 to found an arbiter cluster; a master that is added to one needs 'join: true'");
         Timing timing = Timing.read(root.section("timing"));
         Section names = root.section("dns");
         Section tls = root.section("tls");
@@ -284,7 +286,7 @@ public record MasterSettings(
                 masters,
                 root.flag("join", false),
                 new Storage(
-                        root.path("data-directory"),
+                        dataDirectory,
                         root.path("audit-file"),
                         root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000)),
                 timing,

@@ -117,6 +117,10 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
+    static boolean isInitialized(Path path) {
+        return Files.exists(path.resolve(IDENTITY));
+    }
+
     private static void closeAfter(Exception failure, @Nullable FileChannel lockFile) {
         if (lockFile != null) {
             try {

@@ -100,6 +100,11 @@ public final class JraftNode implements ReplicatedLog {
         DataDirectory.checkFormatVersion(dataDirectory.toAbsolutePath());
     }
 
+    /** Whether a node has been started with this data directory before. Writes nothing. For any thread. */
+    public static boolean isInitialized(Path dataDirectory) {
+        return DataDirectory.isInitialized(dataDirectory);
+    }
+
     /** Touches nothing yet. */
     public JraftNode(RaftSettings settings, LogListener listener) {
         this.settings = settings;

@@ -366,4 +366,18 @@ class MasterSettingsTest {
         Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         Files.writeString(file, text);
     }
+
+    @Test
+    void anEvenNumberOfMastersIsRejectedOnlyForFounding() throws IOException {
+        String four =
+                ANSWERING + "  m4: {raft: \"10.0.4.11:7101\", agents: \"10.0.4.11:7201\", admin: \"10.0.4.11:7301\"}\n";
+        assertThatThrownBy(() -> read(four, "m1", ""))
+                .isInstanceOf(SettingsException.class)
+                .hasMessageContaining("4 masters (must be 1, 3 or 5 to found");
+        Path data = read(four, "m4", "join: true").storage().dataDirectory();
+
+        Files.writeString(Files.createDirectories(data).resolve("identity"), "format 1\n");
+
+        assertThat(read(four, "m1", "").masters()).hasSize(4);
+    }
 }
