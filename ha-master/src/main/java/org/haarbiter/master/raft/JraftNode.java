@@ -128,6 +128,7 @@ public final class JraftNode implements ReplicatedLog {
             directory = opened;
             opened.loadNativeLibrary();
             LogStorageTuning.apply();
+            WalRecovery.run(opened.log());
             // Before anybody is let in: a peer that calls at once would find nobody for its request.
             RaftRpcServerFactory.addRaftRequestProcessors(transport.server(), requests, null);
             transport.server().bind();
