@@ -38,8 +38,8 @@ public final class PortLimits {
     }
 
     private final String port;
-    private final int most;
-    private final int mostOfAddress;
+    private volatile int most;
+    private volatile int mostOfAddress;
     private final Map<String, Integer> open = new ConcurrentHashMap<>();
     private final Map<Reason, LongAdder> refused = new EnumMap<>(Reason.class);
     private final Complaints complaints = new Complaints();
@@ -64,6 +64,19 @@ public final class PortLimits {
     /** The port's name. */
     public String port() {
         return port;
+    }
+
+    /** The maximum number of connections. */
+    public int maxConnections() {
+        return most;
+    }
+
+    /** Lowers the maximum number of connections, and lets one address have half of them at most. Open connections stay. */
+    public synchronized void restrictTo(int connections) {
+        if (connections < most) {
+            most = connections;
+            mostOfAddress = Math.min(mostOfAddress, Math.max(1, connections / 2));
+        }
     }
 
     /** Counts a new connection; false if it exceeds a limit. Then the refusal is noted, and {@link #closed} mustn't follow. */

@@ -45,4 +45,16 @@ class PortLimitsTest {
                 .containsEntry("rate", 1L)
                 .containsEntry("protocol", 0L);
     }
+
+    @Test
+    void aRestrictedPortKeepsRoomForOtherAddresses() {
+        PortLimits limits = new PortLimits("test", 100, 50);
+        limits.restrictTo(2);
+        limits.restrictTo(10);
+
+        assertThat(limits.opened("a", 0)).isTrue();
+        assertThat(limits.opened("a", 0)).isFalse();
+        assertThat(limits.opened("b", 0)).isTrue();
+        assertThat(limits.opened("c", 0)).isFalse();
+    }
 }

@@ -64,6 +64,7 @@ public final class AuthoritativeServer implements AutoCloseable {
     private static final int MAX_SENTENCE_LETTERS = 200;
 
     private final DnsServerSettings settings;
+    private volatile int tcpRestriction = Integer.MAX_VALUE;
     private final Supplier<StateAge> stateAge;
     private final Ticker ticker;
     private final DnsServerMetrics metrics = new DnsServerMetrics();
@@ -227,6 +228,15 @@ public final class AuthoritativeServer implements AutoCloseable {
         channels.add(bound.channel());
     }
 
+    /** Accepts at most this many TCP connections from now on, even if the settings allow more. Any thread. */
+    public void restrictTcpConnections(int connections) {
+        tcpRestriction = connections;
+    }
+
+    private int maxTcpConnections() {
+        return Math.min(tcpRestriction, settings.tcp().maxConnections());
+    }
+
     private void accept(Channel channel) {
         if (!(channel.remoteAddress() instanceof InetSocketAddress client)) {
             channel.close(); // gone already
@@ -239,12 +249,12 @@ public final class AuthoritativeServer implements AutoCloseable {
             connectionsByClient.computeIfPresent(
                     client.getAddress(), (address, count) -> count == 1 ? null : count - 1);
         });
-        if (all > settings.tcp().maxConnections() || ofClient > settings.tcp().maxConnectionsPerClient()) {
+        if (all > maxTcpConnections() || ofClient > settings.tcp().maxConnectionsPerClient()) {
             metrics.tcpRefused.increment();
             warnings.warn(
                     Warnings.Kind.REFUSED_CONNECTION,
                     () -> "TCP connection of " + client + " refused: " + all + " are open (max-connections "
-                            + settings.tcp().maxConnections() + "), " + ofClient
+                            + maxTcpConnections() + "), " + ofClient
                             + " of this client (max-connections-per-client "
                             + settings.tcp().maxConnectionsPerClient() + ")");
             channel.close();

@@ -120,6 +120,7 @@ public final class MasterNode implements AutoCloseable {
     private final JraftNode log;
     private final MasterChanges changes;
     private final LinkServer agents;
+    private final DescriptorBudget descriptors;
     private final @Nullable Tls tls;
     private final Access access;
     private volatile @Nullable TlsRenewal renewal;
@@ -239,6 +240,8 @@ public final class MasterNode implements AutoCloseable {
                 : new SentinelServer(asSentinel, sentinelGroups, log::catchUp);
         this.agents = new LinkServer(
                 settings.own().agents(), tls, LinkSettings.of(timing), LINK_THREADS, Ticker.SYSTEM, new Agents());
+        this.descriptors = new DescriptorBudget(
+                DescriptorBudget.processLimit(), agents.limits(), sentinel == null ? null : sentinel.limits());
         registry.register(new RefusalsCollector(this::ports));
     }
 
@@ -293,19 +296,22 @@ public final class MasterNode implements AutoCloseable {
             sentinel.start();
         }
         if (ownDns != null) {
+            ownDns.server().restrictTcpConnections(descriptors.smallPortConnections());
             ownDns.start();
         }
         Endpoint address = settings.own().admin();
         LoopBackend answers = new LoopBackend(this, settings, changes);
         backend = answers;
         registry.register(new ProblemCollector(answers::leaderStatus, this::problems));
-        admin = new AdminServer(
+        AdminServer listening = new AdminServer(
                 new InetSocketAddress(address.host(), address.port()),
                 answers,
                 registry,
                 tls,
                 access,
                 settings.console());
+        listening.limits().restrictTo(descriptors.smallPortConnections());
+        admin = listening;
     }
 
     private static Access access(MasterSettings settings) {
@@ -519,7 +525,9 @@ public final class MasterNode implements AutoCloseable {
     /** This master's own problems, with its name as their subject; empty if there are none. Any thread. */
     List<Problem> problems() {
         List<Problem> problems = new ArrayList<>();
-        Stream.of(audit.problem(), access.problem()).filter(Objects::nonNull).forEach(problems::add);
+        Stream.of(audit.problem(), access.problem(), descriptors.problem())
+                .filter(Objects::nonNull)
+                .forEach(problems::add);
         TlsRenewal looking = renewal;
         if (looking != null) {
             problems.addAll(looking.problems());

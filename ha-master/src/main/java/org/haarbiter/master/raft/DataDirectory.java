@@ -1,6 +1,8 @@
 package org.haarbiter.master.raft;
 
+import java.io.Closeable;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -42,7 +44,11 @@ final class DataDirectory implements AutoCloseable {
     private final FileChannel lockFile;
     private final FileLock lock;
 
-    private DataDirectory(Path path, FileChannel lockFile, FileLock lock) {
+    /** Not a channel, which an interrupt of the probing thread would close. */
+    private final RandomAccessFile probeFile;
+
+    private DataDirectory(Path path, FileChannel lockFile, FileLock lock, RandomAccessFile probeFile) {
+        this.probeFile = probeFile;
         this.path = path;
         this.lockFile = lockFile;
         this.lock = lock;
@@ -66,6 +72,7 @@ final class DataDirectory implements AutoCloseable {
                     e);
         }
         FileChannel lockFile = null;
+        RandomAccessFile probeFile = null;
         try {
             lockFile = FileChannel.open(path.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             FileLock lock = tryLock(lockFile);
@@ -76,7 +83,8 @@ final class DataDirectory implements AutoCloseable {
                                 + " is in use by another process; stop that one, or give this master its own directory",
                         null);
             }
-            DataDirectory directory = new DataDirectory(path, lockFile, lock);
+            probeFile = new RandomAccessFile(path.resolve(PROBE).toFile(), "rw");
+            DataDirectory directory = new DataDirectory(path, lockFile, lock, probeFile);
             directory.probe();
             directory.claim(settings);
             return directory;
@@ -85,9 +93,11 @@ final class DataDirectory implements AutoCloseable {
                     "raft log: the data directory " + path + " can't be written (" + e
                             + "): the disk is full or read-only, or the files belong to another user; correct that and start again",
                     e);
+            closeAfter(failure, probeFile);
             closeAfter(failure, lockFile);
             throw failure;
         } catch (RaftStartException e) {
+            closeAfter(e, probeFile);
             closeAfter(e, lockFile);
             throw e;
         }
@@ -121,10 +131,10 @@ final class DataDirectory implements AutoCloseable {
         return Files.exists(path.resolve(IDENTITY));
     }
 
-    private static void closeAfter(Exception failure, @Nullable FileChannel lockFile) {
-        if (lockFile != null) {
+    private static void closeAfter(Exception failure, @Nullable Closeable file) {
+        if (file != null) {
             try {
-                lockFile.close();
+                file.close();
             } catch (IOException e) {
                 failure.addSuppressed(e);
             }
@@ -152,19 +162,20 @@ final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Writes and syncs a small file.
+     * Writes and syncs a small file. Needs no new file descriptor, so a process that has none left is not taken for a failed disk.
      *
      * @throws IOException when the disk takes no more
      */
-    void probe() throws IOException {
-        Path file = path.resolve(PROBE);
-        try (FileChannel channel = FileChannel.open(
-                file, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
+    private synchronized void probe() throws IOException {
+        if (!Files.isWritable(path)) {
+            throw new IOException("the directory is missing or not writable");
+        }
+        try {
             // More than one block, so that a full disk is noticed.
-            writeAll(channel, ByteBuffer.allocate(64 << 10));
-            channel.force(true);
+            probeFile.write(new byte[64 << 10]);
+            probeFile.getFD().sync();
         } finally {
-            Files.deleteIfExists(file);
+            probeFile.setLength(0);
         }
     }
 
@@ -253,8 +264,10 @@ final class DataDirectory implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        lock.release();
-        lockFile.close();
+        try (lockFile;
+                probeFile) {
+            lock.release();
+        }
     }
 
     @Override

@@ -3,13 +3,17 @@ package org.haarbiter.master.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.FileInputStream;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.haarbiter.wire.FormatVersion;
 import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Test;
@@ -148,5 +152,52 @@ class DataDirectoryTest {
         assertThat(normal.connectTimeoutMillis()).isEqualTo(50);
         assertThat(normal.snapshotIntervalSeconds()).isEqualTo(600);
         assertThat(normal.snapshotEveryEntries()).isEqualTo(1000);
+    }
+
+    @Test
+    void exhaustedFileDescriptorsAreNoDiskFault() throws Exception {
+        Path output = path.resolve("output");
+        Process child = new ProcessBuilder(
+                        "sh",
+                        "-c",
+                        "ulimit -n 512 && exec \"$@\"",
+                        "sh",
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        ProbeWithoutDescriptors.class.getName(),
+                        path.resolve("data").toString())
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile())
+                .start();
+        try {
+            assertThat(child.waitFor(1, TimeUnit.MINUTES)).isTrue();
+        } finally {
+            child.destroyForcibly();
+        }
+        assertThat(Files.readString(output)).contains("FileNotFoundException", "disk fault: null");
+    }
+
+    /** Opens files until that fails, and then probes the disk. Runs in a process of its own. */
+    static final class ProbeWithoutDescriptors {
+        private ProbeWithoutDescriptors() {}
+
+        public static void main(String[] arguments) throws Exception {
+            RaftSettings settings =
+                    RaftSettings.of("one", new Endpoint("127.77.0.1", 7000), List.of(), Path.of(arguments[0]));
+            try (DataDirectory directory = DataDirectory.open(settings)) {
+                List<FileInputStream> held = new ArrayList<>();
+                try {
+                    while (held.size() < 1_000) {
+                        held.add(new FileInputStream("/dev/null"));
+                    }
+                } catch (FileNotFoundException e) {
+                    System.out.println(e + ", disk fault: " + directory.complaint());
+                }
+                for (FileInputStream file : held) {
+                    file.close();
+                }
+            }
+        }
     }
 }
