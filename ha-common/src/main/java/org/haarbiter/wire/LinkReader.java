@@ -183,10 +183,11 @@ public final class LinkReader {
     }
 
     /**
-     * A newer agent may send a code or a severity that this version lacks. Rejecting its heartbeat would make a healthy member
+     * Reads problems, which have no subject and no command. A newer agent may send a code or a severity
+     * that this version lacks. Rejecting its heartbeat would make a healthy member
      * unreachable, so such a code becomes {@link ProblemCode#UNKNOWN_PROBLEM}, and such a severity a warning.
      */
-    private static List<Problem> problems(String field, List<ProblemMessage> messages) throws WireException {
+    public static List<Problem> problems(String field, List<ProblemMessage> messages) throws WireException {
         if (messages.size() > WireLimits.SENTENCES) {
             throw new WireException(field, messages.size() + " problems", "at most " + WireLimits.SENTENCES);
         }

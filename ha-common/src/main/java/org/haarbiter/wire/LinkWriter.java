@@ -246,8 +246,8 @@ public final class LinkWriter {
         return NamedTextMessage.newBuilder().setName(name).setText(text).build();
     }
 
-    /** If there are too many problems, the least severe ones are left out. */
-    private static void addProblems(List<Problem> problems, Consumer<ProblemMessage> message) {
+    /** Passes each problem to the consumer as a message. If there are too many problems, the least severe ones are left out. */
+    public static void addProblems(List<Problem> problems, Consumer<ProblemMessage> message) {
         List<Problem> sent = problems.size() <= WireLimits.SENTENCES
                 ? problems
                 : problems.stream()

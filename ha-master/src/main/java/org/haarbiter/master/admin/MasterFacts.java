@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param zone the DNS zone that is kept
  * @param proofs gives a group's newest switch of the last year by which another member took over, or null
  * @param groupProblems gives the problems of a group that no sighting holds, such as rejected heartbeats and DNS checks
- * @param fleetProblems this master's own problems: a switch log that can't be written, and the like
+ * @param fleetProblems this master's own problems, such as an unwritable audit log, and those that its followers have reported
  */
 public record MasterFacts(
         String cluster,

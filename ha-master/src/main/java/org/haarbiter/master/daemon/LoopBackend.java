@@ -456,7 +456,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         this::names),
                 proofs::of,
                 node::groupProblems,
-                node.problems());
+                node.statusProblems());
     }
 
     private @Nullable NamesView names(String group) {

@@ -68,6 +68,7 @@ import org.haarbiter.master.names.OwnServer;
 import org.haarbiter.master.names.OwnZone;
 import org.haarbiter.master.names.WantedNamesOfGroup;
 import org.haarbiter.master.raft.JraftNode;
+import org.haarbiter.master.raft.PeerProblemPoller;
 import org.haarbiter.master.raft.PeerTls;
 import org.haarbiter.master.raft.RaftSettings;
 import org.haarbiter.master.raft.RaftStartException;
@@ -119,6 +120,7 @@ public final class MasterNode implements AutoCloseable {
     private final MasterLoop loop;
     private final JraftNode log;
     private final MasterChanges changes;
+    private final PeerProblemPoller peerProblems;
     private final LinkServer agents;
     private final DescriptorBudget descriptors;
     private final @Nullable Tls tls;
@@ -214,6 +216,7 @@ public final class MasterNode implements AutoCloseable {
             registry.register(new TlsCollector(tls));
         }
         this.log = new JraftNode(raftSettings(settings, tls), loop);
+        this.peerProblems = new PeerProblemPoller(log, settings::nameOf);
         this.changes = new MasterChanges(settings, loop, log);
         OwnZone own = names == null ? null : names.own();
         this.ownDns = own == null || wantedNames == null
@@ -289,6 +292,7 @@ public final class MasterNode implements AutoCloseable {
         loop.start();
         log.answerHearing(this::testify);
         log.answerEndpoints(request -> endpointChecks.report().thenApply(EndpointReportCodec::answer));
+        log.answerProblems(this::quorumProblems);
         log.start();
         loop.attach(log, new OtherMasters());
         agents.start();
@@ -525,7 +529,7 @@ public final class MasterNode implements AutoCloseable {
     /** This master's own problems, with its name as their subject; empty if there are none. Any thread. */
     List<Problem> problems() {
         List<Problem> problems = new ArrayList<>();
-        Stream.of(audit.problem(), access.problem(), descriptors.problem())
+        Stream.of(audit.problem(), access.problem(), descriptors.problem(), log.diskProblem())
                 .filter(Objects::nonNull)
                 .forEach(problems::add);
         TlsRenewal looking = renewal;
@@ -537,6 +541,22 @@ public final class MasterNode implements AutoCloseable {
             Stream.ofNullable(whoMayAskSentinel(settings)).forEach(problems::add);
         }
         problems.replaceAll(problem -> problem.about(settings.name()));
+        return problems;
+    }
+
+    /** The problems by which this master may drop out of the quorum, as it reports them to the leader. Any thread; does not block. */
+    private List<Problem> quorumProblems() {
+        return Stream.of(log.diskProblem(), descriptors.problem())
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
+    /** This master's own problems and, while it leads, those that the followers have reported. Any thread. */
+    List<Problem> statusProblems() {
+        List<Problem> problems = new ArrayList<>(problems());
+        if (settings.own().raft().equals(log.leader())) {
+            problems.addAll(peerProblems.problems());
+        }
         return problems;
     }
 
@@ -746,6 +766,9 @@ public final class MasterNode implements AutoCloseable {
                 tellTheOthers();
             }
             endpointRounds.tick(arbiter, nowNanos);
+            if (leads) {
+                peerProblems.tick(nowNanos);
+            }
             if (hooks != null) {
                 hooks.look(arbiter.state());
             }

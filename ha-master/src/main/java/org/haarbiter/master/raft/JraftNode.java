@@ -37,12 +37,20 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.haarbiter.link.PortLimits;
+import org.haarbiter.time.Ticker;
 import org.haarbiter.wire.EndpointsAnswer;
 import org.haarbiter.wire.EndpointsRequest;
 import org.haarbiter.wire.HearingAnswer;
 import org.haarbiter.wire.HearingRequest;
+import org.haarbiter.wire.LinkReader;
+import org.haarbiter.wire.LinkWriter;
+import org.haarbiter.wire.ProblemsAnswer;
+import org.haarbiter.wire.ProblemsRequest;
+import org.haarbiter.wire.WireException;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -79,7 +87,8 @@ public final class JraftNode implements ReplicatedLog {
     private final ExecutorService requests;
     private final FixedThreadsExecutorGroup appends;
     private final ExecutorService files;
-    private final ScheduledExecutorService diskChecks;
+    private final ScheduledExecutorService timers;
+    private final DiskMonitor disk = new DiskMonitor(Ticker.SYSTEM);
     private final AtomicBoolean faulted = new AtomicBoolean();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final AtomicBoolean savingSnapshot = new AtomicBoolean();
@@ -114,7 +123,7 @@ public final class JraftNode implements ReplicatedLog {
         this.appends = DefaultFixedThreadsExecutorGroupFactory.INSTANCE.newExecutorGroup(
                 2, "raft-append", Utils.MAX_APPEND_ENTRIES_TASKS_PER_THREAD, true);
         this.files = Executors.newSingleThreadExecutor(new DefaultThreadFactory("raft-snapshot", true));
-        this.diskChecks = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("raft-disk", true));
+        this.timers = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("raft-timer", true));
     }
 
     /**
@@ -138,8 +147,8 @@ public final class JraftNode implements ReplicatedLog {
             throw e;
         }
         transport.keep(settings.initialMembers());
-        diskChecks.scheduleWithFixedDelay(this::adaptTimeout, ADAPT_MILLIS, ADAPT_MILLIS, TimeUnit.MILLISECONDS);
-        diskChecks.scheduleWithFixedDelay(this::checkDisk, DISK_CHECK_MILLIS, DISK_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+        timers.scheduleWithFixedDelay(this::adaptTimeout, ADAPT_MILLIS, ADAPT_MILLIS, TimeUnit.MILLISECONDS);
+        disk.start(this::checkDisk, DISK_CHECK_MILLIS);
     }
 
     /**
@@ -193,7 +202,7 @@ public final class JraftNode implements ReplicatedLog {
     private void electAsUsual() {
         if (!closed.get() && leaderKnown.compareAndSet(false, true)) {
             // Not on the thread that applies the log: the node may hold its lock while it waits for that one.
-            diskChecks.execute(() -> {
+            timers.execute(() -> {
                 NodeImpl running = node;
                 if (running != null && !closed.get()) {
                     running.resetElectionTimeoutMs(settings.electionTimeoutMillis());
@@ -461,6 +470,45 @@ public final class JraftNode implements ReplicatedLog {
         return ask(member, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class, limit);
     }
 
+    /** The problem of a disk that does not complete writes; null if it does. Any thread; does not block. */
+    public @Nullable Problem diskProblem() {
+        return disk.problem();
+    }
+
+    /**
+     * Sets the source of this master's response to {@link #askProblems}. To be called before {@link #start}. The supplier runs on the
+     * network thread and must not block: the request threads may all be waiting for a hung disk.
+     */
+    public void answerProblems(Supplier<List<Problem>> problems) {
+        transport
+                .server()
+                .registerProcessor(new QuestionProcessor<>(
+                        ProblemsRequest.class,
+                        request -> {
+                            ProblemsAnswer.Builder answer = ProblemsAnswer.newBuilder();
+                            LinkWriter.addProblems(problems.get(), answer::addProblems);
+                            return CompletableFuture.completedFuture(answer.build());
+                        },
+                        Runnable::run));
+    }
+
+    /** Queries another master for its own problems, which have no subject. Fails as {@link #askHearing} does. Any thread. */
+    public CompletableFuture<List<Problem>> askProblems(Endpoint member, Duration timeout) {
+        return ask(member, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class, timeout)
+                .thenApply(answer -> {
+                    try {
+                        return LinkReader.problems("problems", answer.getProblemsList());
+                    } catch (WireException e) {
+                        throw new CompletionException(e);
+                    }
+                });
+    }
+
+    /** The other masters to which this node has a live connection. Any thread; does not block. */
+    public List<Endpoint> connectedPeers() {
+        return transport.connectedPeers();
+    }
+
     private <A> CompletableFuture<A> ask(Endpoint member, Message request, Class<A> expected, Duration limit) {
         CompletableFuture<A> answer = new CompletableFuture<>();
         InvokeCallback callback = (result, failure) -> {
@@ -490,7 +538,8 @@ public final class JraftNode implements ReplicatedLog {
         if (!closed.compareAndSet(false, true)) {
             return;
         }
-        diskChecks.shutdownNow();
+        timers.shutdownNow();
+        disk.close();
         NodeImpl running = node;
         if (running != null) {
             // The library can wait for ever in here; on a thread of its own it holds nobody else.
@@ -534,7 +583,8 @@ public final class JraftNode implements ReplicatedLog {
     private void fault(String sentence, Throwable cause) {
         if (faulted.compareAndSet(false, true)) {
             DataDirectory held = directory;
-            String complaint = held == null ? null : held.complaint();
+            // Another probe of a hung disk would keep the master from stopping.
+            String complaint = held == null || disk.problem() != null ? null : held.complaint();
             String told = complaint == null ? sentence : complaint;
             LOG.error("{}", told, cause);
             listener.fault(told, cause);

@@ -8,6 +8,8 @@ import org.haarbiter.wire.EndpointsAnswer;
 import org.haarbiter.wire.EndpointsRequest;
 import org.haarbiter.wire.HearingAnswer;
 import org.haarbiter.wire.HearingRequest;
+import org.haarbiter.wire.ProblemsAnswer;
+import org.haarbiter.wire.ProblemsRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +27,7 @@ enum PeerMessage {
     READ_INDEX(7, RpcRequests.ReadIndexRequest.getDefaultInstance(), RpcRequests.ReadIndexResponse.class),
     HEARING(8, HearingRequest.getDefaultInstance(), HearingAnswer.class),
     ENDPOINTS(9, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class),
+    PROBLEMS(10, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class),
     ERROR_ANSWER(65, RpcRequests.ErrorResponse.getDefaultInstance(), null),
     VOTE_ANSWER(66, RpcRequests.RequestVoteResponse.getDefaultInstance(), null),
     APPEND_ANSWER(67, RpcRequests.AppendEntriesResponse.getDefaultInstance(), null),
@@ -33,7 +36,8 @@ enum PeerMessage {
     TIMEOUT_NOW_ANSWER(70, RpcRequests.TimeoutNowResponse.getDefaultInstance(), null),
     READ_INDEX_ANSWER(71, RpcRequests.ReadIndexResponse.getDefaultInstance(), null),
     HEARING_ANSWER(72, HearingAnswer.getDefaultInstance(), null),
-    ENDPOINTS_ANSWER(73, EndpointsAnswer.getDefaultInstance(), null);
+    ENDPOINTS_ANSWER(73, EndpointsAnswer.getDefaultInstance(), null),
+    PROBLEMS_ANSWER(74, ProblemsAnswer.getDefaultInstance(), null);
 
     private static final int FIRST_ANSWER = 65;
     private static final @Nullable PeerMessage[] BY_NUMBER = new PeerMessage[128];

@@ -94,6 +94,13 @@ final class PeerTransport implements AutoCloseable {
         return link != null && link.isReady();
     }
 
+    List<Endpoint> connectedPeers() {
+        return links.entrySet().stream()
+                .filter(link -> link.getValue().isReady())
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
     void onConnected(ReplicatorGroup group) {
         replicators.add(group);
     }

@@ -17,8 +17,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.haarbiter.master.raft.RaftCluster.Member;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -279,5 +283,30 @@ class JraftNodeTest {
                 .hasMessageContaining("1048577");
         refused(node.propose(new byte[1], 1));
         node.close();
+    }
+
+    @Test
+    void theLeaderKnowsAFollowersProblemsWhileTheyLast() throws Exception {
+        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+            PeerProblemPoller poller =
+                    new PeerProblemPoller(cluster.awaitLeader().node(), address -> "m" + address.port());
+            Member follower = cluster.follower();
+            Problem stalled = Problem.critical(ProblemCode.MASTER_DISK_STALLED, "The disk is hung.", "Check it.");
+            List<Problem> named = List.of(stalled.about("m" + follower.address().port()));
+            AtomicLong clock = new AtomicLong();
+            Supplier<List<Problem>> polled = () -> {
+                poller.tick(clock.addAndGet(TimeUnit.SECONDS.toNanos(1)));
+                return poller.problems();
+            };
+
+            follower.problems = List.of(stalled);
+            await("the problem is reported", () -> polled.get().equals(named));
+            follower.problems = List.of();
+            await("the problem clears", () -> polled.get().isEmpty());
+            follower.problems = List.of(stalled);
+            await("the problem is reported again", () -> polled.get().equals(named));
+            follower.stop();
+            await("a stopped master's report is dropped", () -> polled.get().isEmpty());
+        }
     }
 }

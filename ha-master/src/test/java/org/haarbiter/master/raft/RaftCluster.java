@@ -15,6 +15,7 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.haarbiter.net.FreeEndpoint;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 
 /** Real nodes in this process, on addresses of the loopback net. */
@@ -40,6 +41,7 @@ final class RaftCluster implements AutoCloseable {
         JraftNode node;
 
         WordState state = new WordState();
+        volatile List<Problem> problems = List.of();
 
         Member(RaftSettings settings) {
             this.settings = settings;
@@ -65,6 +67,7 @@ final class RaftCluster implements AutoCloseable {
             state = new WordState();
             JraftNode made = new JraftNode(settings, state);
             node = made;
+            made.answerProblems(() -> problems);
             made.start();
         }
 

@@ -1,0 +1,64 @@
+package org.haarbiter.master.raft;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Function;
+import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Problem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Collects the problems that the other masters report about themselves, for the leader's status. No method blocks. */
+public final class PeerProblemPoller {
+    private static final Logger LOG = LoggerFactory.getLogger(PeerProblemPoller.class);
+    private static final Duration INTERVAL = Duration.ofSeconds(2);
+
+    private final JraftNode node;
+    private final Function<Endpoint, String> names;
+    private final Map<Endpoint, List<Problem>> reported = new ConcurrentSkipListMap<>();
+    private boolean polled;
+    private long polledNanos;
+
+    /**
+     * Creates a poller that knows no problems yet.
+     *
+     * @param names gives the name of the master at a Raft address
+     */
+    public PeerProblemPoller(JraftNode node, Function<Endpoint, String> names) {
+        this.node = node;
+        this.names = names;
+    }
+
+    /** Queries every connected master, unless that was done in the last two seconds. For one thread. */
+    public void tick(long nowNanos) {
+        if (polled && nowNanos - polledNanos < INTERVAL.toNanos()) {
+            return;
+        }
+        polled = true;
+        polledNanos = nowNanos;
+        List<Endpoint> peers = node.connectedPeers();
+        reported.keySet().retainAll(peers);
+        for (Endpoint peer : peers) {
+            var unused = node.askProblems(peer, INTERVAL).whenComplete((problems, failure) -> {
+                if (failure == null) {
+                    reported.put(peer, problems);
+                } else {
+                    LOG.debug(
+                            "master {} did not report its problems; its last report stays: {}",
+                            peer,
+                            failure.toString());
+                }
+            });
+        }
+    }
+
+    /** The last reported problems of the connected masters, each with its master's name as the subject. Any thread. */
+    public List<Problem> problems() {
+        List<Problem> all = new ArrayList<>();
+        reported.forEach((peer, problems) -> problems.forEach(problem -> all.add(problem.about(names.apply(peer)))));
+        return all;
+    }
+}

@@ -1,0 +1,38 @@
+package org.haarbiter.master.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.haarbiter.master.raft.RaftCluster.await;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+import org.junit.jupiter.api.Test;
+
+class DiskMonitorTest {
+    @Test
+    void aProbeIsReportedFromItsTimeoutUntilItReturns() {
+        AtomicLong nanos = new AtomicLong();
+        AtomicBoolean probing = new AtomicBoolean();
+        CompletableFuture<Void> synced = new CompletableFuture<>();
+        try (DiskMonitor monitor = new DiskMonitor(nanos::get)) {
+            monitor.start(
+                    () -> {
+                        probing.set(true);
+                        synced.join();
+                    },
+                    1);
+            await("the probe runs", probing::get);
+
+            nanos.set(TimeUnit.SECONDS.toNanos(DiskMonitor.TIMEOUT_SECONDS) - 1);
+            assertThat(monitor.problem()).isNull();
+            nanos.incrementAndGet();
+            assertThat(monitor.problem()).extracting(Problem::code).isEqualTo(ProblemCode.MASTER_DISK_STALLED);
+
+            synced.complete(null);
+            await("the problem clears", () -> monitor.problem() == null);
+        }
+    }
+}
