@@ -250,10 +250,10 @@ groups:
           runbook_url: "docs/troubleshooting.md#endpoint_capacity_exceeded"
       - alert: ArbiterCertificateEnds
         expr: ha_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          description: "Renew its file before that: connections that begin later are refused. No restart is needed."
+          description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
           runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
       - alert: ArbiterCertificateFilesUnusable
         expr: ha_certificate_files_unusable == 1

@@ -710,10 +710,10 @@ tests:
       - eval_time: 4m
         alertname: ArbiterCertificateEnds
         exp_alerts:
-          - exp_labels: {instance: "m1", severity: "warning"}
+          - exp_labels: {instance: "m1", severity: "critical"}
             exp_annotations:
               summary: "A certificate of m1 ends in 10d 0h 0m 0s"
-              description: "Renew its file before that: connections that begin later are refused. No restart is needed."
+              description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
               runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
   - name: ArbiterCertificateEnds is quiet
     interval: 10s

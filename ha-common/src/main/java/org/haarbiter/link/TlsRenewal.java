@@ -10,6 +10,8 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,7 +22,8 @@ import org.slf4j.LoggerFactory;
 public final class TlsRenewal implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(TlsRenewal.class);
     private static final int LOOK_MILLIS = 2_000;
-    private static final Duration SOON = Duration.ofDays(14);
+    private static final Duration WARNING_PERIOD = Duration.ofDays(30);
+    private static final Duration CRITICAL_PERIOD = Duration.ofDays(14);
     private static final Duration REMIND = Duration.ofDays(1);
 
     private final Tls tls;
@@ -49,27 +52,40 @@ public final class TlsRenewal implements AutoCloseable {
         var unused = thread.scheduleWithFixedDelay(this::look, 0, lookMillis, TimeUnit.MILLISECONDS);
     }
 
-    /**
-     * The problems that an operator should mend: unusable files, a certificate that expires within two weeks, or admitting more peers
-     * than necessary.
-     */
+    /** The problems that an operator should fix: unusable files, an {@link #expiry}, or admitting more peers than necessary. */
     public List<Problem> problems() {
+        List<Problem> found = new ArrayList<>();
         String problem = tls.problem();
-        if (!problem.isEmpty()) {
-            return List.of(Problem.warning(
+        if (problem.isEmpty()) {
+            found.addAll(tls.weaknesses());
+        } else {
+            found.add(Problem.warning(
                     ProblemCode.TLS_FILES_UNUSABLE,
                     "The TLS files cannot be loaded: " + problem + ".",
                     "Fix the files. They are reloaded without a restart."));
         }
-        List<Problem> found = new ArrayList<>(tls.weaknesses());
-        Instant expires = tls.expires();
-        if (!clock.instant().isBefore(expires.minus(SOON))) {
-            found.add(Problem.warning(
-                    ProblemCode.TLS_CERTIFICATE_EXPIRING,
-                    "A certificate in the TLS files expires at " + expires + ".",
-                    "Renew the certificate. It is reloaded without a restart."));
+        // Also with unusable files: after a failed renewal the old certificate is still in use.
+        Problem expiry = expiry();
+        if (expiry != null) {
+            found.add(expiry);
         }
         return found;
+    }
+
+    /** A warning from 30 days before a certificate in use expires, a critical problem from 14 days before; otherwise null. */
+    public @Nullable Problem expiry() {
+        Instant expires = tls.expires();
+        Instant now = clock.instant();
+        if (now.isBefore(expires.minus(WARNING_PERIOD))) {
+            return null;
+        }
+        Problem problem = Problem.warning(
+                ProblemCode.TLS_CERTIFICATE_EXPIRING,
+                "A certificate in the TLS files " + (now.isBefore(expires) ? "expires" : "expired") + " at " + expires
+                        + ". Expiry closes open connections. Certificates that were issued together expire together, and then"
+                        + " every primary loses its lease and all writes stop.",
+                "Renew the certificates of all masters and agents. They are reloaded without a restart.");
+        return now.isBefore(expires.minus(CRITICAL_PERIOD)) ? problem : problem.withSeverity(Severity.CRITICAL);
     }
 
     private void look() {

@@ -16,6 +16,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -29,6 +30,7 @@ import org.haarbiter.wire.WireLimits;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -158,7 +160,9 @@ class TlsTest {
             await(
                     "the broken file is noticed",
                     () -> renewal.problems().toString().contains(files.certificate() + ": "));
-            assertThat(renewal.problems()).extracting(Problem::code).containsExactly(ProblemCode.TLS_FILES_UNUSABLE);
+            assertThat(renewal.problems())
+                    .extracting(Problem::code)
+                    .containsExactly(ProblemCode.TLS_FILES_UNUSABLE, ProblemCode.TLS_CERTIFICATE_EXPIRING);
             assertThat(renewal.problems().toString()).contains(renewed.expires().toString());
             try (LinkClient another = another(old)) {
                 await("it connects with what was read before", another::connected);
@@ -293,6 +297,33 @@ class TlsTest {
             try (LinkClient again = another(Tls.load(stolen))) {
                 await("and stays out", () -> again.failure() != null);
             }
+        }
+    }
+
+    @Test
+    void anExpiryBecomesCriticalTwoWeeksAheadAndIsNotHiddenByUnusableFiles() throws Exception {
+        TlsSettings files = new TestAuthority(directory, "expiring")
+                .issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
+        Tls tls = Tls.load(files);
+        assertThat(expirySeverities(tls, 31)).isEmpty();
+        assertThat(expirySeverities(tls, 30)).containsExactly(Severity.WARNING);
+        assertThat(expirySeverities(tls, 15)).containsExactly(Severity.WARNING);
+        assertThat(expirySeverities(tls, 14)).containsExactly(Severity.CRITICAL);
+
+        Files.writeString(files.certificate(), "truncated");
+        tls.look();
+
+        assertThat(tls.problem()).isNotEmpty();
+        assertThat(expirySeverities(tls, 1)).containsExactly(Severity.CRITICAL);
+    }
+
+    private static List<Severity> expirySeverities(Tls tls, int daysLeft) {
+        Clock clock = Clock.fixed(tls.expires().minus(Duration.ofDays(daysLeft)), ZoneOffset.UTC);
+        try (TlsRenewal renewal = new TlsRenewal(tls, 60_000, clock)) {
+            return renewal.problems().stream()
+                    .filter(problem -> problem.code() == ProblemCode.TLS_CERTIFICATE_EXPIRING)
+                    .map(Problem::severity)
+                    .toList();
         }
     }
 

@@ -546,7 +546,8 @@ public final class MasterNode implements AutoCloseable {
 
     /** The problems by which this master may drop out of the quorum, as it reports them to the leader. Any thread; does not block. */
     private List<Problem> quorumProblems() {
-        return Stream.of(log.diskProblem(), descriptors.problem())
+        TlsRenewal certificates = renewal;
+        return Stream.of(log.diskProblem(), descriptors.problem(), certificates == null ? null : certificates.expiry())
                 .filter(Objects::nonNull)
                 .toList();
     }
