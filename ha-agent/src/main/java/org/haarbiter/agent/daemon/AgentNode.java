@@ -66,6 +66,7 @@ public final class AgentNode implements AutoCloseable {
     private final WholeHistory wholeHistory;
     private final AgentLoop loop;
     private final SourceTrials sources;
+    private final StateDirectoryProbe stateProbe;
 
     // Only the loop's thread uses these.
     private final AgentCore core;
@@ -96,6 +97,8 @@ public final class AgentNode implements AutoCloseable {
         this.epochFile = new EpochFile(stateDirectory);
         long knownEpoch = epochFile.read();
         this.rememberedEpoch = knownEpoch;
+        this.stateProbe = new StateDirectoryProbe(
+                stateDirectory, StateDirectoryProbe::writeFile, StateDirectoryProbe.INTERVAL, Ticker.SYSTEM);
         this.leftLease = new LeftLease(stateDirectory);
         this.wholeHistory = new WholeHistory(stateDirectory);
         long left = leftLease.take(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
@@ -184,6 +187,7 @@ public final class AgentNode implements AutoCloseable {
         heard.loop = loop;
         masters.forEach(LinkClient::start);
         sources.start();
+        stateProbe.start();
     }
 
     /** The health answers for load balancers. */
@@ -275,8 +279,9 @@ public final class AgentNode implements AutoCloseable {
 
     private Sighting withLinkProblems(Sighting sighting) {
         List<Problem> problems = new ArrayList<>(sighting.problems());
-        if (epochProblem != null) {
-            problems.add(epochProblem);
+        Problem unwritable = epochProblem != null ? epochProblem : stateProbe.problem();
+        if (unwritable != null) {
+            problems.add(unwritable);
         }
         if (renewal != null) {
             problems.addAll(renewal.problems());
@@ -399,5 +404,6 @@ public final class AgentNode implements AutoCloseable {
         }
         epochWriter.shutdownNow();
         engine.close();
+        stateProbe.close();
     }
 }
