@@ -4,7 +4,7 @@ dpkg --install /srv/*.deb
 samples=/etc/ha-arbiter/samples
 
 cp $samples/mariadb-fenced.cnf /etc/mysql/mariadb.conf.d/90-ha-arbiter.cnf
-printf '[mariadbd]\nserver_id=1\n' >/etc/mysql/mariadb.conf.d/91-number.cnf
+printf '[mariadbd]\nserver_id=1\nlog_bin=binlog\nsecure_file_priv=/usr/share\n' >/etc/mysql/mariadb.conf.d/80-own.cnf
 systemctl restart mariadb
 mariadb <<SQL
 CREATE USER 'ha_agent'@'localhost' IDENTIFIED BY 'agent-secret';

@@ -346,12 +346,17 @@ class GettingStartedIT {
         Path directory = plan.work().resolve(plan.name());
         Files.writeString(
                 directory.resolve("server.cnf"),
-                conf + "user=root\nskip_name_resolve=ON\nlog_bin=binlog\nserver_id=" + plan.serverId()
+                // The server's own settings come first, so that the shipped file would override them.
+                "[mysqld]\nsecure_file_priv=" + server.dataDir().resolveSibling("files")
+                        + "\nuser=root\nskip_name_resolve=ON\nlog_bin=binlog\nserver_id=" + plan.serverId()
                         + "\nbind_address=" + plan.address().host() + "\nport=" + PORT + "\ndatadir="
                         + server.dataDir() + "\nsocket=" + server.socket() + "\npid_file=" + directory.resolve("pid")
-                        + "\nlog_error=" + server.errorLog() + "\n");
+                        + "\nlog_error=" + server.errorLog() + "\n" + conf);
+        Files.createDirectories(server.dataDir().resolveSibling("files"));
         server.start();
         server.awaitReady(LIMIT);
+        assertThat(server.askRoot("SELECT @@log_bin_basename")).endsWith("/binlog");
+        assertThat(server.askRoot("SELECT @@secure_file_priv")).endsWith("/files/");
         return server;
     }
 
