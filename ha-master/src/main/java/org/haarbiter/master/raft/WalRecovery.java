@@ -128,7 +128,7 @@ final class WalRecovery {
             return false;
         }
         CRC32C crc = new CRC32C();
-        crc.update(wal.array(), offset + TYPE_OFFSET, end - offset - TYPE_OFFSET);
+        crc.update(wal.slice(offset + TYPE_OFFSET, end - offset - TYPE_OFFSET));
         return wal.getInt(offset) == Integer.rotateRight((int) crc.getValue(), 15) + CRC_MASK;
     }
 
