@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The facts for or against a server as a primary, beyond its present state. Its agent finds them out while the server is a
@@ -45,6 +46,16 @@ public record Fitness(
             long lostMillis,
             boolean empty) {
         this(obstacles, unreached, purged, lostMillis, empty, false, Setup.UNKNOWN);
+    }
+
+    /** The obstacle that forbids managing the server in any role, even on an operator's command; null if there is none. */
+    public @Nullable Problem unsupportedMode() {
+        for (Problem obstacle : obstacles) {
+            if (obstacle.code() == ProblemCode.SERVER_MODE_UNSUPPORTED) {
+                return obstacle;
+            }
+        }
+        return null;
     }
 
     /** A copy with other obstacles. */

@@ -303,6 +303,20 @@ class RedisEngineIT extends RedisContract {
                 .isTrue();
     }
 
+    @Test
+    void aClusterNodeIsUnsupportedFromTheFirstProbeOn() throws Exception {
+        seats(1);
+        RedisServer server = seats.get(0).server;
+        seats.remove(0).close();
+        server.changeSetting("replicaof 127.0.0.1 1", "cluster-enabled yes");
+        server.restart();
+        server.awaitReady(Seat.LIMIT);
+        seats.add(seat(server, Account.AGENT.password()));
+        assertThat(seats.get(0).awaitState(ServerState.RUNNING).fitness().unsupportedMode())
+                .asString()
+                .contains("Redis Cluster");
+    }
+
     /** By rename-command, on the replicas only. */
     @Test
     void commandsThatOnlyThePrimaryTakesAreTold() throws Exception {

@@ -30,7 +30,7 @@ final class Peer {
     static final String SETTINGS =
             "state, detail, restart, agent, site, writable, source, receiving, applying, probed, heard, lag, received, applied,"
                     + " accepted, sealed, fenced, open, attached, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
-                    + " asked, rebuilding, surplus, elected, nodes, obstacle, warning, info, unreached, refused, purged, reached, lost, empty,"
+                    + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, warning, info, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
 
     private final String group;
@@ -213,6 +213,9 @@ final class Peer {
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
             case "surplus" -> surplus = value.replace('_', ' ');
             case "obstacle" -> obstacles = problems(Severity.WARNING, value);
+            case "unsupported" ->
+                obstacles = List.of(Problem.critical(
+                        ProblemCode.SERVER_MODE_UNSUPPORTED, value.replace('_', ' '), "Stop this agent."));
             case "warning" -> problems = problems(Severity.WARNING, value);
             case "info" -> problems = problems(Severity.INFO, value);
             case "unreached" -> unreached(value, Unreached.away("connection refused"));

@@ -149,12 +149,6 @@ final class Checks {
                         "Run redis-cli -h " + sentinel.group(1)
                                 + " -p 26379 SENTINEL REMOVE NAME, and the same for each other Sentinel."));
             }
-            if (info.run().clustered()) {
-                found.add(Problem.warning(
-                        ProblemCode.UNSAFE_SERVER_SETTING,
-                        "cluster-enabled is yes (must be no). Redis Cluster elects its own primaries.",
-                        "Write 'cluster-enabled no' into the configuration file, and restart the server."));
-            }
             Map<String, String> live = LiveSettings.map(said.get(1));
             if (file != null) {
                 file.losses(info.run().version(), live.getOrDefault("appendonly", ""), texts(said.get(2)), found);

@@ -235,6 +235,13 @@ final class Looks implements Question<Attached> {
         Attached server = Objects.requireNonNull(watched.server());
         List<Problem> problems = new ArrayList<>();
         List<Problem> obstacles = new ArrayList<>();
+        if (info.run().clustered()) {
+            // Not left to the periodic checks: the masters must know it from the first report on.
+            obstacles.add(Problem.critical(
+                    ProblemCode.SERVER_MODE_UNSUPPORTED,
+                    "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.",
+                    "Stop this agent. The arbiter manages only servers with 'cluster-enabled no'."));
+        }
         LiveSettings live;
         if (settingsAnswer instanceof JedisDataException error) {
             live = lastSettings;

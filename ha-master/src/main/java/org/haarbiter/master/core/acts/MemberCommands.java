@@ -22,6 +22,7 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
 import org.jspecify.annotations.Nullable;
@@ -196,6 +197,10 @@ final class MemberCommands {
         Member member = group.members().getOrDefault(command.member(), stranger);
         if (member == null) {
             return PlannedSwitch.noMember(group, command.member());
+        }
+        Problem unsupported = heard == null ? null : heard.sighting().fitness().unsupportedMode();
+        if (unsupported != null) {
+            return Outcome.refused(command.member() + " cannot be managed: " + unsupported.text());
         }
         if (stranger != null && heard != null && heard.sighting().writable()) {
             return Outcome.refused(command.member() + " isn't a member of group '" + group.name()

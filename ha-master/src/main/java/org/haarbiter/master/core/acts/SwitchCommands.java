@@ -184,6 +184,10 @@ final class SwitchCommands {
         if (elsewhere != null) {
             return Outcome.refused(elsewhere);
         }
+        Verdict.Hold unsupported = Adoption.unsupportedMember(view);
+        if (unsupported != null) {
+            return Outcome.refused(unsupported.sentence());
+        }
         Endpoint source = target.sighting().source();
         boolean sourceHeard = source == null
                 || view.heard().values().stream()

@@ -54,10 +54,27 @@ public final class Adoption {
                         + ")";
     }
 
+    /** Why not even an operator may adopt the group; null unless one of its servers runs in a mode that agents cannot manage. */
+    public static @Nullable Hold unsupportedMember(View view) {
+        for (Heard heard : view.heard().values()) {
+            Problem unsupported = heard.sighting().fitness().unsupportedMode();
+            if (unsupported != null) {
+                return new Hold(
+                        "not adopted: " + heard.sighting().member() + " cannot be managed: " + unsupported.message(),
+                        Advice.of(unsupported));
+            }
+        }
+        return null;
+    }
+
     /** The verdict on a group that isn't adopted, if no other cluster kept it. */
     public static Verdict ifFree(View view) {
         if (view.around().taken() != null) {
             return new Hold(view.around().taken());
+        }
+        Hold unsupported = unsupportedMember(view);
+        if (unsupported != null) {
+            return unsupported;
         }
         List<Heard> members = List.copyOf(view.heard().values());
         if (!view.said().speechless().isEmpty()) {

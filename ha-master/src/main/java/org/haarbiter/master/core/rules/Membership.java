@@ -205,6 +205,11 @@ final class Membership {
                         + " --reason ... ends it)";
                 continue;
             }
+            Problem unsupported = s.fitness().unsupportedMode();
+            if (unsupported != null) {
+                waiting = s.member() + " cannot be managed: " + unsupported.text();
+                continue;
+            }
             String resting = resting(view, s.member());
             if (resting != null) {
                 waiting = resting;
