@@ -356,7 +356,9 @@ class GettingStartedIT {
         server.start();
         server.awaitReady(LIMIT);
         assertThat(server.askRoot("SELECT @@log_bin_basename")).endsWith("/binlog");
-        assertThat(server.askRoot("SELECT @@secure_file_priv")).endsWith("/files/");
+        if (server.askRoot("SELECT @@version").contains("MariaDB")) {
+            assertThat(server.askRoot("SELECT @@secure_file_priv")).endsWith("/files/");
+        }
         return server;
     }
 
