@@ -18,7 +18,7 @@ timing: {profile: normal}           # the same as the masters'
 
 engine: mysql                       # mysql (8.4 or newer) | mariadb (10.11 or newer)
 server:
-  socket: /run/mysqld/mysqld.sock   # the pid is found by it, never by a pid file
+  socket: /run/mysqld/mysqld.sock   # may belong to systemd (mariadb.socket) or to a proxy
   data-directory: /var/lib/mysql    # a small file is written there each second, to see that the disk answers
   credentials-file: /etc/ha-arbiter/agent-credentials.yaml          # 'user:' and 'password:', readable by its owner only
   replication-credentials-file: /etc/ha-arbiter/replication-credentials.yaml

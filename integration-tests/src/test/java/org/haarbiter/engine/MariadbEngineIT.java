@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.net.Socket;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,6 +19,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -32,6 +34,7 @@ import org.haarbiter.lab.MariadbServer;
 import org.haarbiter.lab.Privileges;
 import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
+import org.haarbiter.lab.Servers;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.link.TestAuthority;
 import org.haarbiter.link.TlsSettings;
@@ -82,6 +85,81 @@ class MariadbEngineIT extends SqlContract {
             assertThat(read).isEqualTo(i == 0);
             assertThat(reports(seat.look(), ProblemCode.SECURE_FILE_PRIV_UNSET)).isEqualTo(read);
         }
+    }
+
+    /** Like systemd, it keeps the listening sockets and starts the server when a connection waits. It prints each server's pid. */
+    private static final String ACTIVATOR = """
+            import os, select, socket, sys
+            path, host, port, program, configuration = sys.argv[1:]
+            listeners = [socket.create_server(path, family=socket.AF_UNIX), socket.create_server((host, int(port)))]
+            print('listening', flush=True)
+            while select.select(listeners, [], []):
+                pid = os.fork()
+                if pid == 0:
+                    for listener in listeners:
+                        listener.set_inheritable(True)
+                    os.environ.update(LISTEN_FDS='2', LISTEN_PID=str(os.getpid()))
+                    os.execv(program, [program, '--defaults-file=' + configuration])
+                print(pid, flush=True)
+                os.waitpid(pid, 0)
+            """;
+
+    @Test
+    void withSocketActivationTheServerIsWatchedAndKilledButNeverStarted() throws Exception {
+        ReplicatedGroup<SqlServer> group = start(work, List.of(new Endpoint(addressPrefix() + 1, 24_316)));
+        open.add(group);
+        SqlServer server = group.servers().get(0);
+        server.kill9();
+        server.awaitEnd(Seat.LIMIT);
+        Files.delete(server.socket());
+        Process activator = new ProcessBuilder(
+                        "python3",
+                        "-c",
+                        ACTIVATOR,
+                        server.socket().toString(),
+                        server.address().host(),
+                        Integer.toString(server.address().port()),
+                        Servers.mariadb().path().toString(),
+                        server.dataDir().resolveSibling("server.cnf").toString())
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
+        open.add(() -> {
+            List<ProcessHandle> children = activator.children().toList();
+            activator.destroyForcibly().waitFor();
+            children.forEach(ProcessHandle::destroyForcibly);
+        });
+        assertThat(activator.inputReader().readLine()).isEqualTo("listening");
+        Seat<SqlServer> seat = seat(server, Account.AGENT.password());
+        seats.add(seat);
+        assertThat(seat.look().detail()).contains("another process listens");
+
+        for (String end : List.of("crash", "kill", "shutdown")) {
+            assertThat(activator.children())
+                    .as("servers that the agent has started")
+                    .isEmpty();
+            // A client starts the server. After a crash, that needs the agent to have spared the shared TCP listener.
+            new Socket(server.address().host(), server.address().port()).close();
+            long pid = Long.parseLong(activator.inputReader().readLine());
+            ProcessHandle process = ProcessHandle.of(pid).orElseThrow();
+            Observation running = seat.await("running", seen -> {
+                assertThat(seen.state()).isNotEqualTo(ServerState.HUNG);
+                return seen.state() == ServerState.RUNNING;
+            });
+            assertThat(running.instance()).contains("/" + pid + "/");
+            switch (end) {
+                case "crash" -> process.destroyForcibly();
+                case "kill" -> seat.engine.kill();
+                default -> process.destroy();
+            }
+            seat.awaitState(ServerState.DEAD);
+            assertThat(seat.deaths.poll(10, TimeUnit.SECONDS)).returns(running.instance(), Seat.Death::instance);
+            process.onExit().get(30, TimeUnit.SECONDS);
+            assertThat(seat.look().state()).isEqualTo(ServerState.DEAD);
+        }
+        assertThat(activator.isAlive()).isTrue();
+        assertThat(activator.children())
+                .as("servers that the agent has started")
+                .isEmpty();
     }
 
     @Override

@@ -87,6 +87,20 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 tls != null);
     }
 
+    @Test
+    void behindAProxyOnlyTheServerIsKilled() throws Exception {
+        seats(1);
+        RedisServer server = seats.get(0).server;
+        Path front = work.resolve("front");
+        try (SocketProxy proxy = new SocketProxy(front, server.socket());
+                Seat<RedisServer> seat = seat(server, engine(server, Account.AGENT.password(), front))) {
+            assertThat(seat.awaitState(ServerState.RUNNING).instance()).contains("/" + server.pid() + "/");
+            seat.engine.kill();
+            server.awaitEnd(Seat.LIMIT);
+            assertThat(proxy.isAlive()).isTrue();
+        }
+    }
+
     @Override
     Clients<RedisServer> clients() {
         return new JedisClients();

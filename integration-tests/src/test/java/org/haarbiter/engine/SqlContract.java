@@ -1,6 +1,7 @@
 package org.haarbiter.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -96,6 +97,39 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         startCommand,
                         COPY_PORT,
                         own));
+    }
+
+    @Test
+    void behindAProxyOnlyTheVerifiedServerIsKilled() throws Exception {
+        seats(1);
+        SqlServer server = seats.get(0).server;
+        Path front = work.resolve("front");
+        try (SocketProxy proxy = new SocketProxy(front, server.socket());
+                Seat<SqlServer> misconfigured = seat(server, engineAt(server, front, work));
+                Seat<SqlServer> seat = seat(server, engineAt(server, front, server.dataDir()))) {
+            assertThat(misconfigured.look().state()).isEqualTo(ServerState.UNKNOWN);
+            assertThatThrownBy(misconfigured.engine::kill).isInstanceOf(EngineException.class);
+
+            assertThat(seat.awaitState(ServerState.RUNNING).instance()).contains("/" + server.pid() + "/");
+            seat.engine.kill();
+            server.awaitEnd(Seat.LIMIT);
+            seat.awaitState(ServerState.DEAD);
+            assertThat(proxy.isAlive()).isTrue();
+        }
+    }
+
+    private Engine engineAt(SqlServer server, Path socket, Path dataDirectory) {
+        MysqlSettings usual = settings(server, Account.AGENT.password(), server.startCommand());
+        return engine(new MysqlSettings(
+                socket,
+                usual.address(),
+                dataDirectory,
+                usual.agent(),
+                usual.credentialsFile(),
+                usual.replication(),
+                usual.replicationTls(),
+                usual.limits(),
+                usual.rebuild()));
     }
 
     @Override

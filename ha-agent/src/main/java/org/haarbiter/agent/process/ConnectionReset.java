@@ -192,7 +192,7 @@ public final class ConnectionReset implements AutoCloseable {
         return reset(true, dying);
     }
 
-    private synchronized int reset(boolean listenersToo, BooleanSupplier dying) {
+    synchronized int reset(boolean listenersToo, BooleanSupplier dying) {
         if (unavailable != null || fd < 0) {
             return -1;
         }

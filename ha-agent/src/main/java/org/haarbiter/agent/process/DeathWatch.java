@@ -84,7 +84,8 @@ public final class DeathWatch implements AutoCloseable {
                 }
                 // A small server's connections are ended by then, and nobody could take these clients before.
                 LockSupport.parkNanos(RESET_AFTER_NANOS);
-                int ended = reset.reset(() -> dead != null && !dead.over());
+                // With socket activation the listener is systemd's, and the next server inherits it.
+                int ended = reset.reset(dead == null || !dead.indirect(), () -> dead != null && !dead.over());
                 if (ended >= 0) {
                     LOG.info(
                             "reset {} connections of {} in {} us", ended, address, (System.nanoTime() - start) / 1_000);

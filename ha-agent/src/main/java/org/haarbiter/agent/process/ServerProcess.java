@@ -10,8 +10,9 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.haarbiter.process.Niceness;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,6 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     /** The length of the tick in which the kernel reports processor time to programs. It is the same on every machine. */
     private static final int TICK_MILLIS = 10;
 
-    private static final List<String> PROGRAMS = List.of("mysqld", "mariadbd");
     private static final String BOOT = bootId();
     private static final String LISTENING = "0A";
     private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
@@ -43,6 +43,8 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private final ByteBuffer statText = statMemory.getByteBuffer(0, STAT_BYTES);
     private final ProcStat stat = new ProcStat();
     private volatile @Nullable String end;
+    private volatile boolean indirect;
+    private volatile SqlProcessLocator.@Nullable Listener inheritedListener;
     private boolean closed;
 
     /** The number of callers of {@link #stepForward} that aren't done: a fence may run at the same time as another command. */
@@ -105,55 +107,34 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * The pid of the database server that works in a data directory, also before it listens; -1 where there is none.
-     * Servers change into their data directory as the first thing they do.
+     * Records that another process, such as systemd or a proxy, created the socket by which this server is reached.
      *
-     * @throws IOException where other users' processes can't be looked at
+     * @param listener the server's own descriptor of that socket; null if it has none, as behind a proxy
      */
-    public static int pidIn(Path dataDirectory) throws IOException {
-        Path wanted = dataDirectory.toRealPath();
-        try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-            for (Path process : processes) {
-                if (isServer(process) && wanted.equals(workDirectory(process))) {
-                    return Integer.parseInt(process.getFileName().toString());
-                }
-            }
-        }
-        return -1;
+    public void reachedIndirectly(SqlProcessLocator.@Nullable Listener listener) {
+        inheritedListener = listener;
+        indirect = true;
     }
 
-    private static boolean isServer(Path process) {
-        String line;
-        try {
-            line = Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1);
-        } catch (IOException e) {
-            // It ended between the listing and the look.
-            return false;
-        }
-        String[] words = line.split("\0", -1);
-        // The program may follow a loader and its options.
-        for (int i = 0; i < Math.min(words.length, 5); i++) {
-            if (PROGRAMS.contains(words[i].substring(words[i].lastIndexOf('/') + 1))) {
-                return true;
-            }
-        }
-        return false;
+    /** True after {@link #reachedIndirectly}. The listening sockets may then outlive this process. */
+    public boolean indirect() {
+        return indirect;
     }
 
-    private static @Nullable Path workDirectory(Path process) throws IOException {
-        try {
-            return Files.readSymbolicLink(process.resolve("cwd"));
-        } catch (java.nio.file.NoSuchFileException e) {
-            return null;
-        } catch (AccessDeniedException e) {
-            throw new IOException(
-                    "the agent may not look at " + process + ": it must run as root or as the server's user", e);
-        }
+    /** True if the server has closed an inherited listening socket. A connection would wait there, and start the next server. */
+    public boolean closedInheritedListener() {
+        SqlProcessLocator.Listener listener = inheritedListener;
+        return listener != null && !listener.open();
     }
 
     /** The inodes of the process's open sockets. */
     Set<Integer> sockets() throws IOException {
-        Set<Integer> inodes = new HashSet<>();
+        return sockets(pid).keySet();
+    }
+
+    /** The entries of {@code /proc/PID/fd} that are sockets, by inode. */
+    static Map<Integer, Path> sockets(int pid) throws IOException {
+        Map<Integer, Path> inodes = new HashMap<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(Path.of("/proc/" + pid + "/fd"))) {
             for (Path file : files) {
                 String target;
@@ -164,7 +145,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                     continue;
                 }
                 if (target.startsWith("socket:[")) {
-                    inodes.add(Integer.parseUnsignedInt(target.substring(8, target.length() - 1)));
+                    inodes.put(Integer.parseUnsignedInt(target.substring(8, target.length() - 1)), file);
                 }
             }
         }

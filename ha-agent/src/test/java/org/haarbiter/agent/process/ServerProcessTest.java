@@ -123,17 +123,25 @@ class ServerProcessTest {
     void aServerIsFoundByItsDataDirectoryBeforeItListens(@TempDir Path directory) throws Exception {
         Path program = directory.resolve("mysqld");
         Files.createSymbolicLink(program, Path.of("/bin/sleep").toRealPath());
-        assertThat(ServerProcess.pidIn(directory)).isEqualTo(-1);
-        Process other =
-                new ProcessBuilder("sleep", "600").directory(directory.toFile()).start();
+        SqlProcessLocator locator = new SqlProcessLocator(directory.resolve("sock"), directory);
+        // A wrapper has the server's name among its arguments, and may work in the same directory.
+        Process other = new ProcessBuilder("sh", "-c", "echo started; read never", program.toString())
+                .directory(directory.toFile())
+                .start();
+        assertThat(other.inputReader().readLine()).isEqualTo("started");
+        assertThat(locator.byDataDirectory()).isEqualTo(-1);
         Process server = new ProcessBuilder(program.toString(), "600")
                 .directory(directory.toFile())
                 .start();
         try {
             long deadline = System.nanoTime() + LIMIT_NANOS;
-            while (ServerProcess.pidIn(directory) != server.pid()) {
+            while (locator.byDataDirectory() != server.pid()) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
             }
+            Path pidFile = Files.writeString(directory.resolve("pid"), other.pid() + "\n");
+            assertThat(locator.byPidFile(pidFile.toString())).isEqualTo(-1);
+            Files.writeString(pidFile, server.pid() + "\n");
+            assertThat(locator.byPidFile(pidFile.toString())).isEqualTo(server.pid());
         } finally {
             other.destroyForcibly();
             server.destroyForcibly();

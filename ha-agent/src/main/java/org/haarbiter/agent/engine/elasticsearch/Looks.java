@@ -10,11 +10,13 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.probe.Question;
 import org.haarbiter.agent.engine.probe.Unanswered;
 import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.DeathWatch;
+import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.http.Rest;
@@ -32,6 +34,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Asks a node how it is, and the elected node also about its cluster. One thread probes; any thread may ask what was seen. */
 final class Looks implements Question<Looks.Attached>, AutoCloseable {
+    private static final Pattern JAVA = Pattern.compile("java");
+
     /** A request that hangs is asked again after so long. */
     private static final Duration REQUEST_LIMIT = Duration.ofSeconds(10);
 
@@ -201,12 +205,15 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         int pid = node.path("jvm").path("pid").asInt(0);
         try {
             ServerProcess process = ServerProcess.of(pid);
-            if (!process.listensAt(settings.address().port(), "elasticsearch")) {
+            // A pid from another namespace may be that of a proxy or service manager here, which listens at the port
+            // too.
+            if (!ProcessTable.runs(pid, JAVA)
+                    || !process.listensAt(settings.address().port(), "elasticsearch")) {
                 process.close();
                 throw Unanswered.refused(
                         ServerState.UNKNOWN,
-                        "process " + pid + ", which the node names as its own, doesn't listen at " + settings.address()
-                                + " (must be the node's: does it have process ids of its own?)");
+                        "process " + pid + ", which the node names as its own, is not a JVM that listens at "
+                                + settings.address() + " (must be the node's: does it have process ids of its own?)");
             }
             watched.attach(new Attached(
                     process,

@@ -116,6 +116,9 @@ final class Line implements AutoCloseable {
             return present;
         }
         drop();
+        if (server.indirect() && (server.look() != null || server.closedInheritedListener())) {
+            throw SqlProblem.lost("process " + server.pid() + " no longer listens at " + settings.socket());
+        }
         Session fresh;
         try {
             fresh = Session.connect(
@@ -124,11 +127,15 @@ final class Line implements AutoCloseable {
             throw SqlProblem.lost(String.valueOf(e.getMessage()));
         }
         try {
-            if (fresh.peerPid() != server.pid()) {
+            if (!server.indirect() && fresh.peerPid() != server.pid()) {
                 throw SqlProblem.lost("another process serves " + settings.socket() + " now");
             }
             fresh.login(deadlineNanos);
             fresh.run(SET_UP, deadlineNanos);
+            // The socket outlives the process, so only a process that still runs can have been the one that answered.
+            if (server.indirect() && server.look() != null) {
+                throw SqlProblem.lost("another process serves " + settings.socket() + " now");
+            }
         } catch (SqlProblem | IOException e) {
             fresh.close();
             throw e instanceof SqlProblem problem ? problem : SqlProblem.lost(String.valueOf(e.getMessage()));

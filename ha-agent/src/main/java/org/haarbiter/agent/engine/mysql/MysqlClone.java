@@ -99,7 +99,7 @@ final class MysqlClone {
             if (earlier == null
                     || !earlier.donor().equals(donor.toString())
                     || !before.completedSince(earlier.before())) {
-                copied = session.peerPid();
+                copied = engine.pidOf(session, soon());
                 prepare(session);
                 history = session.run("SELECT @@global.gtid_executed", soon())
                         .get(0)
@@ -316,10 +316,17 @@ final class MysqlClone {
         while (System.nanoTime() - deadline < 0) {
             try {
                 Session session = console();
-                if (session.peerPid() != copied) {
+                boolean successor = false;
+                try {
+                    successor = engine.pidOf(session, soon()) != copied;
+                } finally {
+                    if (!successor) {
+                        session.close();
+                    }
+                }
+                if (successor) {
                     return session;
                 }
-                session.close();
                 goneSince = 0;
             } catch (SqlProblem | IOException e) {
                 said = String.valueOf(e.getMessage());

@@ -32,6 +32,7 @@ import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.DeathWatch;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
@@ -86,6 +87,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private static final long HELD_UP_MILLIS = 1_500;
 
     private final MysqlSettings settings;
+    private final SqlProcessLocator locator;
     private final DeathWatch watch;
     private final ConnectionReset reset;
     private final DiskCanary canary;
@@ -147,6 +149,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     SqlEngine(MysqlSettings settings) {
         this.settings = settings;
+        this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
         this.status = new Line(settings);
         this.command = new Line(settings);
         this.slow = new Line(settings);
@@ -430,19 +433,55 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** Whether a process serves the data directory; true also where that can't be seen. */
     final boolean serverRuns() {
         try {
-            return ServerProcess.pidIn(settings.dataDirectory()) > 0;
+            return locator.byDataDirectory() > 0;
         } catch (IOException e) {
             LOG.warn("looking whether the server runs: {}", e.toString());
             return true;
         }
     }
 
+    /** Connects to the socket, unless that would make systemd start a server that is stopped or stopping. */
+    private Session connectSocket() throws IOException {
+        ServerProcess known = watched.server();
+        if (known != null && known.look() == null) {
+            if (known.closedInheritedListener()) {
+                throw new ConnectException("process " + known.pid() + " no longer listens at " + settings.socket());
+            }
+        } else if (locator.listensWithoutServer()) {
+            throw new ConnectException("another process listens at " + settings.socket()
+                    + ", and no mysqld or mariadbd for it runs in the agent's pid namespace");
+        }
+        return Session.connect(
+                settings.socket(), settings.agent().user(), settings.agent().password());
+    }
+
+    /**
+     * The pid of the server that a logged-in session leads to.
+     *
+     * @throws IOException if no process can be verified as that server
+     */
+    final int pidOf(Session session, long deadlineNanos) throws IOException, SqlProblem {
+        int peer = session.peerPid();
+        if (SqlProcessLocator.isServer(peer)) {
+            return peer;
+        }
+        String pidFile =
+                session.run("SELECT @@global.pid_file", deadlineNanos).get(0).text(0, 0);
+        int pid = locator.byPidFile(pidFile);
+        if (pid < 0) {
+            throw new IOException("the server's process cannot be identified: " + settings.socket()
+                    + " was not created by a visible mysqld or mariadbd, and " + pidFile + " names none that works in "
+                    + settings.dataDirectory()
+                    + ". Check data-directory, and run the agent as the server's user and in its pid namespace");
+        }
+        return pid;
+    }
+
     /** A new, separate session with the process that serves the socket now. */
     final Session console(long deadlineNanos) throws SqlProblem {
         Session session;
         try {
-            session = Session.connect(
-                    settings.socket(), settings.agent().user(), settings.agent().password());
+            session = connectSocket();
         } catch (IOException e) {
             throw SqlProblem.lost(String.valueOf(e.getMessage()));
         }
@@ -554,6 +593,14 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         private @Nullable Session session;
         private long nextScanNanos = System.nanoTime();
 
+        /** True once the process behind {@link #session} is known. */
+        private boolean identified;
+
+        private boolean sawNoServer;
+
+        /** True if the process started while this agent was watching, and has not accepted a connection of the probe yet. */
+        private boolean starting;
+
         @Override
         public WatchedProcess process(ServerProcess server) {
             return server;
@@ -565,20 +612,23 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             if (present == null) {
                 present = open();
                 session = present;
-                adopt(present);
+                identified = identifyBySocket(present);
             }
             if (!present.ready()) {
                 login(present, deadlineNanos);
             }
+            if (!identified) {
+                identifyByPidFile(present, deadlineNanos);
+                identified = true;
+            }
+            starting = false;
         }
 
         private Session open() throws Unanswered {
             try {
-                return Session.connect(
-                        settings.socket(),
-                        settings.agent().user(),
-                        settings.agent().password());
+                return connectSocket();
             } catch (ConnectException | NoSuchFileException e) {
+                sawNoServer = true;
                 findStarting();
                 throw Unanswered.absent(
                         watched.server() != null
@@ -601,10 +651,11 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             watch.recheck();
             nextScanNanos = System.nanoTime() + SCAN_NANOS;
             try {
-                int pid = ServerProcess.pidIn(settings.dataDirectory());
+                int pid = locator.byDataDirectory();
                 if (pid > 0) {
                     ServerProcess found = ServerProcess.of(pid);
                     if (known == null || !found.instance().equals(known.instance())) {
+                        starting = true;
                         become(found);
                     } else {
                         found.close();
@@ -615,23 +666,72 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             }
         }
 
-        private void adopt(Session fresh) throws Unanswered {
+        /** Identifies the process without a response from it, so that a hung server can be fenced. False if that needs a login. */
+        private boolean identifyBySocket(Session fresh) throws Unanswered {
             ServerProcess known = watched.server();
             try {
-                int pid = fresh.peerPid();
-                if (known != null && known.pid() == pid && known.end() == null) {
-                    return;
+                int peer = fresh.peerPid();
+                if (known != null && known.pid() == peer && known.end() == null) {
+                    return true;
                 }
-                ServerProcess found = ServerProcess.of(pid);
-                if (known != null && known.instance().equals(found.instance()) && known.end() != null) {
-                    found.close();
-                    throw Unanswered.lost("its socket takes connections until its memory is freed");
+                if (SqlProcessLocator.isServer(peer)) {
+                    adopt(peer);
+                    return true;
                 }
-                become(found);
+                if (known != null && known.indirect() && known.look() == null) {
+                    return true;
+                }
+                SqlProcessLocator.Listener listener = locator.bySocket();
+                if (listener == null) {
+                    return false;
+                }
+                adopt(listener.pid()).reachedIndirectly(listener);
+                return true;
             } catch (IOException e) {
                 drop();
                 throw Unanswered.refused(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
             }
+        }
+
+        private void identifyByPidFile(Session fresh, long deadlineNanos) throws Unanswered {
+            try {
+                adopt(pidOf(fresh, deadlineNanos)).reachedIndirectly(null);
+            } catch (SqlProblem e) {
+                throw unanswered(e);
+            } catch (IOException e) {
+                throw Unanswered.loginRefused(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+            }
+        }
+
+        private ServerProcess adopt(int pid) throws IOException, Unanswered {
+            ServerProcess known = watched.server();
+            ServerProcess found = ServerProcess.of(pid);
+            if (known == null || !known.instance().equals(found.instance())) {
+                // The death of the previous process must be reported before the watch moves on.
+                watch.recheck();
+                starting = sawNoServer || known != null;
+                become(found);
+                return found;
+            }
+            found.close();
+            if (known.end() != null) {
+                throw Unanswered.lost("its socket takes connections until its memory is freed");
+            }
+            return known;
+        }
+
+        /** An activated socket queues connections during the server's startup and crash recovery, which must not count as hung. */
+        private Unanswered noGreeting(SqlProblem e) {
+            ServerProcess known = watched.server();
+            return starting
+                            && e.kind() == SqlProblem.Kind.NO_ANSWER
+                            && known != null
+                            && known.indirect()
+                            && known.look() == null
+                            && !known.stopped()
+                    ? Unanswered.refused(
+                            ServerState.STARTING, "process " + known.pid() + " does not accept connections yet")
+                    : unanswered(e);
         }
 
         private void login(Session fresh, long deadlineNanos) throws Unanswered {
@@ -644,8 +744,9 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                                     + traits().name() + "): check the engine setting");
                 }
             } catch (SqlProblem e) {
+                starting &= fresh.serverVersion().isEmpty();
                 if (e.kind() != SqlProblem.Kind.REFUSED) {
-                    throw unanswered(e);
+                    throw noGreeting(e);
                 }
                 throw tooManyConnections(e)
                         ? Unanswered.loginRefused(ServerState.REFUSING, turnedAway(e))

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.probe.Question;
@@ -14,6 +15,7 @@ import org.haarbiter.agent.engine.probe.TurnedAway;
 import org.haarbiter.agent.engine.probe.Unanswered;
 import org.haarbiter.agent.engine.probe.Watched;
 import org.haarbiter.agent.process.DeathWatch;
+import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.UnixSocket;
 import org.haarbiter.agent.process.WatchedProcess;
@@ -35,6 +37,7 @@ final class Looks implements Question<Attached> {
     private static final Logger LOG = LoggerFactory.getLogger(Looks.class);
 
     private static final int LINK_DOWN_SECONDS = 5;
+    private static final Pattern PROGRAM = Pattern.compile("(redis|valkey).*server.*");
 
     static final List<String[]> LOOK = List.<String[]>of(ServerInfo.COMMAND, LiveSettings.COMMAND);
 
@@ -188,8 +191,16 @@ final class Looks implements Question<Attached> {
             int pid = info.run().processId();
             if (socket != null) {
                 try (UnixSocket peer = UnixSocket.connect(socket)) {
-                    pid = peer.peerPid();
+                    int creator = peer.peerPid();
+                    // The socket's creator may be a proxy or a service manager.
+                    if (isServer(creator, pid)) {
+                        pid = creator;
+                    }
                 }
+            }
+            if (!isServer(pid, info.run().processId())) {
+                throw stranger("process " + pid + ", which INFO names, is not a Redis or Valkey server here: run the"
+                        + " agent in the server's pid namespace, or give the server's own Unix socket in 'socket'");
             }
             ServerProcess process = ServerProcess.of(pid);
             if (!process.listensAt(settings.address().port(), null)) {
@@ -210,6 +221,10 @@ final class Looks implements Question<Attached> {
         } catch (IOException e) {
             throw stranger("its process isn't known: " + e.getMessage());
         }
+    }
+
+    private static boolean isServer(int pid, int reportedPid) throws IOException {
+        return ProcessTable.runs(pid, PROGRAM) && ProcessTable.innerPid(pid) == reportedPid;
     }
 
     private Unanswered stranger(String sentence) {
@@ -457,7 +472,9 @@ final class Looks implements Question<Attached> {
         try (UnixSocket peer = UnixSocket.connect(socket)) {
             ServerProcess process = ServerProcess.of(peer.peerPid());
             boolean same = before != null && before.instance().equals(process.instance());
-            if (same || !process.listensAt(settings.address().port(), null)) {
+            if (same
+                    || !ProcessTable.runs(process.pid(), PROGRAM)
+                    || !process.listensAt(settings.address().port(), null)) {
                 process.close();
             } else {
                 become(new Attached(process, ""));

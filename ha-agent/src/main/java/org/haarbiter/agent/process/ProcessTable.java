@@ -1,0 +1,96 @@
+package org.haarbiter.agent.process;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/** Reads facts about processes from {@code /proc} that need no privileges. All pids are those of the agent's namespace. Stateless. */
+public final class ProcessTable {
+    private static final Pattern LOADER = Pattern.compile("ld[-.].*so[.0-9]*");
+
+    /** A server may rewrite its command line into one string with spaces, as Redis does. */
+    private static final Pattern SEPARATOR = Pattern.compile("[\0 ]");
+
+    private ProcessTable() {}
+
+    /**
+     * True if the process executes a program whose file name matches. A wrapper that merely has the name among its arguments does not
+     * match. False if there is no such process.
+     */
+    public static boolean runs(int pid, Pattern program) {
+        try {
+            String commandLine = read(pid, "cmdline");
+            if (commandLine.isEmpty()) {
+                // A kernel thread, or a process that is exiting.
+                return false;
+            }
+            String name = read(pid, "comm").strip();
+            String[] words = SEPARATOR.split(commandLine, -1);
+            // The kernel names the process of a script after the script, which is its interpreter's first argument.
+            boolean script = words.length > 1 && fileName(words[1]).equals(name);
+            if (!script && program.matcher(name).matches()) {
+                return true;
+            }
+            if (!LOADER.matcher(fileName(words[0])).matches()) {
+                return program.matcher(fileName(words[0])).matches();
+            }
+            for (String word : words) {
+                if (program.matcher(fileName(word)).matches()) {
+                    return true;
+                }
+            }
+            return false;
+        } catch (IOException e) {
+            // The process has exited, or is hidden from the agent.
+            return false;
+        }
+    }
+
+    /** The pids of all visible processes for which {@link #runs} is true. */
+    static List<Integer> running(Pattern program) throws IOException {
+        List<Integer> pids = new ArrayList<>();
+        try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
+            for (Path process : processes) {
+                int pid = Integer.parseInt(process.getFileName().toString());
+                if (runs(pid, program)) {
+                    pids.add(pid);
+                }
+            }
+        } catch (DirectoryIteratorException e) {
+            throw new IOException("cannot list /proc: " + e.getMessage(), e);
+        }
+        return pids;
+    }
+
+    /**
+     * The pid that the process has in its own pid namespace, which is the one that it reports.
+     *
+     * @throws IOException if there is no such process
+     */
+    public static int innerPid(int pid) throws IOException {
+        return read(pid, "status")
+                .lines()
+                .filter(line -> line.startsWith("NSpid:"))
+                .map(line -> Integer.parseInt(line.substring(line.lastIndexOf('\t') + 1)))
+                .findFirst()
+                .orElse(pid);
+    }
+
+    static Path file(int pid, String name) {
+        return Path.of("/proc/" + pid + "/" + name);
+    }
+
+    private static String read(int pid, String name) throws IOException {
+        return Files.readString(file(pid, name), StandardCharsets.ISO_8859_1);
+    }
+
+    private static String fileName(String path) {
+        return path.substring(path.lastIndexOf('/') + 1);
+    }
+}
