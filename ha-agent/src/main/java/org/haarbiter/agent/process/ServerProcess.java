@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.haarbiter.process.Niceness;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +26,7 @@ import org.slf4j.LoggerFactory;
  * {@link #awaitEnd} is for one thread only.
  */
 public final class ServerProcess implements WatchedProcess, AutoCloseable {
+    private static final int INIT_PID = 1;
     private static final int STAT_BYTES = 1024;
     private static final int USER_TIME = 14;
     private static final int SYSTEM_TIME = 15;
@@ -38,6 +41,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private final int pidfd;
     private final int statFd;
     private final String instance;
+    private final @Nullable Problem killProblem;
     private final Memory pollFds = new Memory(16);
     private final Memory statMemory = new Memory(STAT_BYTES);
     private final ByteBuffer statText = statMemory.getByteBuffer(0, STAT_BYTES);
@@ -65,6 +69,26 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             throw new IOException("process " + pid + ": " + already);
         }
         this.instance = instance(pid, stat);
+        this.killProblem = probeKill();
+    }
+
+    private @Nullable Problem probeKill() {
+        try {
+            signal(0);
+            return null;
+        } catch (IOException e) {
+            return Problem.warning(
+                    ProblemCode.SERVER_NOT_KILLABLE,
+                    "The agent could not fence this server if it hung: " + e.getMessage() + ".",
+                    pid == INIT_PID
+                            ? "Start the server under an init process, for example with docker run --init."
+                            : "Run the agent as the server's user, or give it CAP_KILL.");
+        }
+    }
+
+    /** Why {@link #kill} would fail, as probed when the process was found; null if it would work. */
+    public @Nullable Problem killProblem() {
+        return killProblem;
     }
 
     private static String instance(int pid, ProcStat stat) {
@@ -290,29 +314,26 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     /**
      * Sends SIGKILL to exactly this process; also works when it is stopped. Does nothing when it has ended.
      *
-     * @throws IOException if the agent may not kill it
+     * @throws IOException if the agent may not kill it, or it is PID 1
      */
     public synchronized void kill() throws IOException {
         signal(LibC.SIGKILL);
-    }
-
-    /** Checks that {@link #kill} would be allowed. */
-    public synchronized void checkKill() throws IOException {
-        signal(0);
     }
 
     private void signal(int number) throws IOException {
         if (closed) {
             return;
         }
+        if (pid == INIT_PID) {
+            // The system call would report success: see pid_namespaces(7).
+            throw new IOException(
+                    "the server is PID 1 of the agent's pid namespace, so the kernel ignores SIGKILL for it");
+        }
         try {
             LibC.syscall(LibC.SYS_PIDFD_SEND_SIGNAL, pidfd, number, 0, 0);
         } catch (LastErrorException e) {
             if (e.getErrorCode() != LibC.ESRCH) {
-                throw new IOException(
-                        "can't send signal " + number + " to the server (pid " + pid + "): " + LibC.text(e)
-                                + "; the agent must run as root or as the server's user",
-                        e);
+                throw new IOException("cannot send a signal to the server (pid " + pid + "): " + LibC.text(e), e);
             }
         }
     }

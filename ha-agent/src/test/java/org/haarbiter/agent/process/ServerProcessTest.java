@@ -40,7 +40,7 @@ class ServerProcessTest {
             watch.watch(process);
             watch.recheck();
             assertThat(process.look()).isNull();
-            process.checkKill();
+            assertThat(process.killProblem()).isNull();
             assertThat(process.look()).isNull();
             assertThat(deaths).isEmpty();
             process.kill();
@@ -73,6 +73,15 @@ class ServerProcessTest {
             }
         } finally {
             child.destroyForcibly();
+        }
+    }
+
+    /** The kernel accepts and discards this signal, so the test would do no harm even if it were sent. */
+    @Test
+    void pidOneIsReportedAsNotKillableAndItsKillFails() throws Exception {
+        try (ServerProcess init = ServerProcess.of(1)) {
+            assertThat(init.killProblem()).returns(ProblemCode.SERVER_NOT_KILLABLE, Problem::code);
+            assertThatThrownBy(init::kill).isInstanceOf(IOException.class).hasMessageContaining("PID 1");
         }
     }
 

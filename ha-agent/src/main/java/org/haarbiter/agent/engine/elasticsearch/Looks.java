@@ -363,7 +363,12 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
     }
 
     private Observation observation(
-            Attached node, Cluster now, ServerState state, String detail, boolean writable, List<Problem> problems) {
+            Attached node, Cluster now, ServerState state, String detail, boolean writable, List<Problem> found) {
+        List<Problem> problems = new ArrayList<>(found);
+        Problem unkillable = node.process().killProblem();
+        if (unkillable != null) {
+            problems.add(unkillable);
+        }
         long nanos = System.nanoTime();
         long heard = checkpoints.heardMillis(nanos);
         boolean fed = heard >= 0 && heard <= STREAM_PATIENCE_MILLIS;

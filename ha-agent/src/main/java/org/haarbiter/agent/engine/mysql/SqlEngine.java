@@ -879,6 +879,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         addIfAny(problems, canary.unavailable());
         addIfAny(problems, canary.asRoot());
         addIfAny(problems, reset.unavailable());
+        addIfAny(problems, server.killProblem());
         addIfAny(problems, copyProblem());
         problems.addAll(others.problems());
         if (now != null && now.inputErrno() != 0) {
@@ -994,7 +995,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                     keepLoginsQuick(System.nanoTime() + CHECK_LIMIT_NANOS);
                     learnMore(server);
                     if (fresh) {
-                        warmUp(server);
+                        warmUp();
                         warm = server.instance();
                     }
                     judge(server);
@@ -1163,12 +1164,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
-    private void warmUp(ServerProcess server) {
-        try {
-            server.checkKill();
-        } catch (IOException e) {
-            LOG.warn("{}", e.getMessage());
-        }
+    private void warmUp() {
         reset.count();
     }
 

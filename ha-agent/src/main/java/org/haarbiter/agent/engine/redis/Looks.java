@@ -331,6 +331,10 @@ final class Looks implements Question<Attached> {
                     ""));
         }
         problems.addAll(upkeep.problems());
+        Problem unkillable = server.process().killProblem();
+        if (unkillable != null) {
+            problems.add(unkillable);
+        }
         for (Problem obstacle : upkeep.obstacles()) {
             if (!obstacles.contains(obstacle)) {
                 obstacles.add(obstacle);

@@ -1,6 +1,5 @@
 package org.haarbiter.agent.engine.redis;
 
-import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -214,7 +213,7 @@ final class Upkeep implements AutoCloseable {
                         line.keep(server, System.nanoTime() + patience);
                     }
                     if (fresh) {
-                        warmUp(server);
+                        warmUp();
                         warm = server.instance();
                     }
                     endFailover(server);
@@ -241,12 +240,7 @@ final class Upkeep implements AutoCloseable {
     }
 
     /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
-    private void warmUp(Attached server) {
-        try {
-            server.process().checkKill();
-        } catch (IOException e) {
-            LOG.warn("{}", e.getMessage());
-        }
+    private void warmUp() {
         reset.count();
     }
 
