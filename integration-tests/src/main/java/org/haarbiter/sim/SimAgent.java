@@ -36,7 +36,7 @@ final class SimAgent extends SimProcess {
     private static final long LOOK_AGAIN = 20_000_000;
     private static final long READ_ONLY_LIMIT = 1_000_000_000;
     private static final long HUNG = 150_000_000;
-    private static final AgentLimits LIMITS = new AgentLimits(250, 50, 100, 300, 500, 750, 1_000, 10);
+    private static final AgentLimits LIMITS = new AgentLimits(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000);
 
     final SimServer server;
     private final World world;
@@ -403,7 +403,7 @@ final class SimAgent extends SimProcess {
                 + (step instanceof Step.Fence f ? " (" + f.why() + ")" : ""));
         if (step instanceof Step.RequireAcknowledgers require) {
             server.lowestRequired = Math.min(server.lowestRequired, require.acknowledgers());
-        } else if (!(step instanceof Step.Settle)) {
+        } else if (!(step instanceof Step.Settle || step instanceof Step.DisconnectClients)) {
             lastRoleChange = step;
             promoted = false;
         }
@@ -483,6 +483,9 @@ final class SimAgent extends SimProcess {
                     promote.promotion().upTo(), limit, running::alive, problem -> applied(running, promote, problem)));
         } else if (step instanceof Step.Settle) {
             running.statement(() -> server.settle(running::end));
+        } else if (step instanceof Step.DisconnectClients) {
+            // Simulated clients keep no connections.
+            running.statement(() -> running.end(null));
         } else if (step instanceof Step.Follow follow) {
             running.statement(() -> readOnly(
                     running,

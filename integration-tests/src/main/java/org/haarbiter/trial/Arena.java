@@ -461,6 +461,8 @@ public final class Arena implements AutoCloseable {
                 state-directory: state
                 metrics: "%s:%d"
                 health: "%s"
+                # The test clients cache no names.
+                client-eviction-millis: 1000
                 timing: {profile: %s}
                 engine: %s
                 server:

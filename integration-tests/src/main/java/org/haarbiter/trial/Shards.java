@@ -64,6 +64,7 @@ final class Shards implements AutoCloseable {
                                         true),
                                 new MemoryEngine(fleet, server),
                                 timing,
+                                0,
                                 state,
                                 arena.agentsAddresses(),
                                 null,

@@ -180,6 +180,7 @@ final class MemoryArbiter implements AutoCloseable {
                                 true),
                         new MemoryEngine(fleet, server),
                         timing,
+                        0,
                         directory.resolve("agent-" + name),
                         addresses.values().stream()
                                 .map(MasterSettings.Addresses::agents)

@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.Engine;
@@ -38,8 +39,16 @@ import org.haarbiter.words.Setup;
 import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import redis.clients.jedis.ConnectionFactory;
+import redis.clients.jedis.ConnectionPool;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.DefaultJedisSocketFactory;
+import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisClientConfig;
+import redis.clients.jedis.JedisSocketFactory;
 import redis.clients.jedis.Transaction;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.SetParams;
 
@@ -104,6 +113,40 @@ abstract class RedisContract extends EngineContract<RedisServer> {
     @Override
     Clients<RedisServer> clients() {
         return new JedisClients();
+    }
+
+    /** A Jedis pool keeps a connection on which every write is rejected with READONLY. */
+    @Test
+    void aPoolLeavesTheFormerPrimaryOnceItsNameHasMoved() throws Exception {
+        losslessGroup(2);
+        Seat<RedisServer> former = seats.get(0);
+        Seat<RedisServer> next = seats.get(1);
+        former.engine.drain(Seat.LIMIT);
+        next.engine.promote(new Promotion(2, former.look().received(), 0), () -> true, Seat.LIMIT);
+        former.engine.follow(new Following(next.server.address(), true), Seat.LIMIT);
+        AtomicReference<Endpoint> cachedName = new AtomicReference<>(former.server.address());
+        JedisClientConfig account = DefaultJedisClientConfig.builder()
+                .user(Account.APPLICATION.user())
+                .password(Account.APPLICATION.password())
+                .build();
+        JedisSocketFactory byName = () -> new DefaultJedisSocketFactory(new HostAndPort(
+                        cachedName.get().host(), cachedName.get().port()))
+                .createSocket();
+        try (ConnectionPool pool = new ConnectionPool(new ConnectionFactory(byName, account))) {
+            assertThatThrownBy(() -> writeThrough(pool)).hasMessageContaining("READONLY");
+            cachedName.set(next.server.address());
+            assertThatThrownBy(() -> writeThrough(pool)).hasMessageContaining("READONLY");
+            assertThat(former.engine.disconnectClients(Seat.LIMIT)).isEqualTo(1);
+            assertThatThrownBy(() -> writeThrough(pool)).isInstanceOf(JedisConnectionException.class);
+            assertThat(writeThrough(pool)).isEqualTo(1);
+        }
+        awaitRow(former, 1);
+    }
+
+    private static long writeThrough(ConnectionPool pool) {
+        try (Jedis jedis = new Jedis(pool.getResource())) {
+            return jedis.sadd(ROWS, "1");
+        }
     }
 
     private static final class JedisClients implements Clients<RedisServer> {

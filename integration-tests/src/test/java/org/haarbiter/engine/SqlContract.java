@@ -3,6 +3,8 @@ package org.haarbiter.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.mysql.cj.jdbc.MysqlDataSource;
+import com.zaxxer.hikari.HikariDataSource;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -21,6 +23,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -57,6 +60,7 @@ import org.junit.jupiter.api.Test;
 /** What MySQL and MariaDB have in common. */
 abstract class SqlContract extends EngineContract<SqlServer> {
     private static final int COPY_PORT = 24_318;
+    private static final int READ_ONLY_ERROR = 1290;
 
     /** Of a sentence on a server, with the statements that mend it. */
     private static final int LONGEST = 300;
@@ -503,6 +507,56 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(rows(replica)).contains(1L, 2L, 3L);
         assertThat(replica.server.askRoot("SELECT COUNT(title) FROM app.reports"))
                 .isEqualTo("0");
+    }
+
+    /** HikariCP keeps a connection on which every write is rejected, because it still answers pings. */
+    @Test
+    void aPoolLeavesTheFormerPrimaryOnceItsNameHasMoved() throws Exception {
+        losslessGroup(2);
+        Seat<SqlServer> former = seats.get(0);
+        Seat<SqlServer> next = seats.get(1);
+        AtomicReference<SqlServer> cachedName = new AtomicReference<>(former.server);
+        try (HikariDataSource pool = new HikariDataSource();
+                Connection administrator = former.server.root()) {
+            pool.setDataSource(new MysqlDataSource() {
+                @Override
+                public Connection getConnection() throws SQLException {
+                    return DriverManager.getConnection(cachedName.get().url(Account.APPLICATION));
+                }
+            });
+            assertThat(writeThrough(pool, 1)).isZero();
+            former.engine.drain(Seat.LIMIT);
+            awaitRow(next, 1);
+            next.engine.promote(new Promotion(2, former.look().received(), 0), () -> true, Seat.LIMIT);
+            follow(former, next);
+            assertThat(former.engine.disconnectClients(Seat.LIMIT)).isPositive();
+            former.await("the pool's return through the cached name", seen -> writeThrough(pool, 2) == READ_ONLY_ERROR);
+            cachedName.set(next.server);
+            assertThat(writeThrough(pool, 2))
+                    .as("a write without another disconnect")
+                    .isNotZero();
+
+            long deadline = System.nanoTime() + Seat.LIMIT.toNanos();
+            do {
+                assertThat(System.nanoTime() - deadline)
+                        .as("time until the pool writes")
+                        .isNegative();
+                former.engine.disconnectClients(Seat.LIMIT);
+            } while (writeThrough(pool, 2) != 0);
+            awaitRow(former, 2);
+            assertThat(administrator.isValid(0)).isTrue();
+        }
+    }
+
+    /** Returns 0 if the row was written, the server's error code if it was rejected, or -1 if the connection was lost. */
+    private static int writeThrough(HikariDataSource pool, long id) {
+        try (Connection connection = pool.getConnection();
+                Statement statement = connection.createStatement()) {
+            statement.execute("INSERT INTO app.writes (id) VALUES (" + id + ")");
+            return 0;
+        } catch (SQLException e) {
+            return e.getErrorCode() == 0 ? -1 : e.getErrorCode();
+        }
     }
 
     /** It replicates, so that the files of all agents are wrong at once, and their open sessions go on. */

@@ -154,6 +154,7 @@ class ConsoleActsIT {
                             new Identity(group, name, site, server.address(), new Endpoint(host, 17_401), true),
                             new MemoryEngine(fleet, server),
                             TIMING,
+                            0,
                             work.resolve(name),
                             masters.at(LoopbackMasters.AGENTS),
                             Tls.load(tls),

@@ -92,7 +92,11 @@ public final class AgentCore {
         this.fences = new Fences(limits, traits, lease, knownEpoch, heldUntilNanos, nowNanos);
         this.peers = new Peers(identity, session, dialogue, lease);
         this.history = new History(traits, knownEpoch, wholeInstance);
-        this.steps = new Steps(traits, limits, dialogue, lease, fences, history, heldUntilNanos != Long.MIN_VALUE);
+        // The agent of a cluster cannot close the HTTP connections to its nodes.
+        ClientEviction eviction = new ClientEviction(
+                traits.positionKind().streamed() ? 0 : limits.clientEvictionMillis(), knownEpoch > 0);
+        this.steps =
+                new Steps(traits, limits, dialogue, lease, fences, history, eviction, heldUntilNanos != Long.MIN_VALUE);
         boolean commitsMayWait = traits.positionKind().acknowledgersLimit() > 0;
         long longest = limits.leaseMillis() + (commitsMayWait ? Leases.closingMillis(limits.leaseMillis()) : 0);
         this.promises = new Promises(identity, limits, longest, knownEpoch, nowNanos);
@@ -466,7 +470,7 @@ public final class AgentCore {
         }
         problems.addAll(steps.drifts(clocks.nanos()));
         problems.addAll(peers.refusals());
-        Fitness fitness = server.fitness();
+        Fitness fitness = server.fitness().withRefusesReaders(steps.refusesReaders(server));
         Goal wish = goal;
         Hold hold = steps.hold();
         // Also before a look has told that it began: what it holds is worth nothing any more.

@@ -11,6 +11,7 @@ package org.haarbiter.agent.core;
  * @param unansweredMillis how long a restarted agent leaves its open server open before a leader has confirmed it
  * @param leaseMillis how long a lease lasts
  * @param driftPerMille how much faster one clock may run than another, in thousandths: a promise lasts longer by this much
+ * @param clientEvictionMillis how long a former primary keeps disconnecting its clients after it has become a replica; 0 for never
  */
 public record AgentLimits(
         int leaseSlackMillis,
@@ -20,7 +21,8 @@ public record AgentLimits(
         int jumpMillis,
         int unansweredMillis,
         int leaseMillis,
-        int driftPerMille) {
+        int driftPerMille,
+        int clientEvictionMillis) {
     static long nanos(long millis) {
         return millis * 1_000_000;
     }

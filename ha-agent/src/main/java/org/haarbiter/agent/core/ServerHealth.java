@@ -58,7 +58,7 @@ public record ServerHealth(
                         && server.applying()
                         && (history.caughtUp() || wish.primaryPosition().isEmpty())
                         && !server.rebuilding(),
-                server.fitness().refusesReaders(),
+                steps.refusesReaders(server),
                 server.lagMillis(),
                 probes.beganNanos(),
                 server.standsBy());

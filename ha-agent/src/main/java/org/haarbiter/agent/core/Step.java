@@ -31,6 +31,9 @@ public sealed interface Step {
     /** See {@link org.haarbiter.agent.engine.Engine#follow}. */
     record Follow(long epoch, Following following) implements Step {}
 
+    /** See {@link org.haarbiter.agent.engine.Engine#disconnectClients}. */
+    record DisconnectClients(long epoch) implements Step {}
+
     /**
      * See {@link org.haarbiter.agent.engine.Engine#rebuild}, before which the surplus is kept. Takes long; only fences may be given
      * meanwhile.

@@ -22,6 +22,7 @@ final class Steps {
     private final Fences fences;
     private final History history;
     private final Acknowledgers acknowledgers;
+    private final ClientEviction eviction;
     private final Drifts drifts = new Drifts();
 
     private Hold hold;
@@ -65,6 +66,7 @@ final class Steps {
             WriteLease lease,
             Fences fences,
             History history,
+            ClientEviction eviction,
             boolean leftOpen) {
         this.traits = traits;
         this.limits = limits;
@@ -72,6 +74,7 @@ final class Steps {
         this.lease = lease;
         this.fences = fences;
         this.history = history;
+        this.eviction = eviction;
         this.acknowledgers = new Acknowledgers(dialogue);
         this.hold = Hold.first(leftOpen);
     }
@@ -121,7 +124,12 @@ final class Steps {
     /** Why the last step failed; null where it didn't. */
     @Nullable
     Problem failure() {
-        return failure;
+        return failure != null ? failure : eviction.failure();
+    }
+
+    /** True if no readers may be sent to the server: it rejects them, or they would be disconnected. */
+    boolean refusesReaders(Observation server) {
+        return server.fitness().refusesReaders() || eviction.active();
     }
 
     /** The settings that somebody else has changed lately. */
@@ -210,6 +218,9 @@ final class Steps {
     /** As {@link AgentCore#next} says. */
     @Nullable
     Step next(Observation server, long toldNanos, @Nullable Goal wish, long nowNanos) {
+        if (wish != null) {
+            eviction.update(server, wish, nowNanos);
+        }
         Step fence = fences.due(server, wish, hold, running, nowNanos);
         if (fence != null || fencing) {
             fences.closing(server, wish, hold, acknowledgersRequired(server, toldNanos));
@@ -226,7 +237,8 @@ final class Steps {
         }
         Step step = wanted(server, toldNanos, wish, nowNanos);
         if (step == null || waits(step, nowNanos)) {
-            return null;
+            running = eviction.start(server, wish, nowNanos);
+            return running;
         }
         hold = hold.starting(step);
         if (step instanceof Step.Follow) {
@@ -351,6 +363,11 @@ final class Steps {
         } else {
             running = null;
         }
+        if (step instanceof Step.DisconnectClients) {
+            // It runs between the retries of other steps, and must not hide their failures or change their timing.
+            eviction.ended(commandFailure(problem), nowNanos);
+            return;
+        }
         if (step instanceof Step.Promote) {
             confirmableNanos = nowNanos;
         }
@@ -361,15 +378,19 @@ final class Steps {
             rebuildNotBeforeNanos = nowNanos + AgentLimits.nanos(limits.rebuildRetryMillis());
             rebuiltEpoch = step.epoch();
         }
-        failure = problem == null
+        failure = commandFailure(problem);
+        if (problem == null) {
+            succeeded(step, dead, nowNanos);
+        }
+    }
+
+    private static @Nullable Problem commandFailure(@Nullable String problem) {
+        return problem == null
                 ? null
                 : Problem.warning(
                         ProblemCode.AGENT_COMMAND_FAILED,
                         "A command to the server failed: " + problem + ".",
                         "Fix the cause. The agent retries automatically.");
-        if (problem == null) {
-            succeeded(step, dead, nowNanos);
-        }
     }
 
     private void succeeded(Step step, boolean dead, long nowNanos) {

@@ -406,6 +406,8 @@ public final class AgentLoop implements AutoCloseable {
     private void carryOut(Step step) {
         // A step that fails is given again every 100 ms or so, for as long as its cause lasts.
         String saidBefore = failureSaid(step);
+        // It is repeated every second, and logged only when it finds clients.
+        boolean routine = step instanceof Step.DisconnectClients;
         if (step instanceof Step.Fence) {
             fencingNanos = ticker.nanos();
         }
@@ -447,14 +449,14 @@ public final class AgentLoop implements AutoCloseable {
                 }
             });
             // Last: a line of the log takes as long as the command, and the group waits for what comes of that.
-            if (problem == null) {
+            if (problem == null && !routine) {
                 LOG.info(
                         "step {} done in {} ms",
                         step.getClass().getSimpleName(),
                         String.format(Locale.ROOT, "%.1f", (ended - began) / 1e6));
             }
         });
-        if (saidBefore == null) {
+        if (saidBefore == null && !routine) {
             LOG.info("step: {}", step);
         }
     }
@@ -493,6 +495,11 @@ public final class AgentLoop implements AutoCloseable {
             engine.settle(limit);
         } else if (step instanceof Step.Follow follow) {
             engine.follow(follow.following(), limit);
+        } else if (step instanceof Step.DisconnectClients) {
+            int clients = engine.disconnectClients(limit);
+            if (clients > 0) {
+                LOG.info("disconnected {} clients of this former primary", clients);
+            }
         } else if (step instanceof Step.Rebuild rebuild) {
             rebuild(rebuild);
         } else if (step instanceof Step.RequireAcknowledgers require) {

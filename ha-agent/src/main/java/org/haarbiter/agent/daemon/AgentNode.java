@@ -78,6 +78,7 @@ public final class AgentNode implements AutoCloseable {
      * Starts at once.
      *
      * @param engine the engine, which is closed with this node
+     * @param clientEvictionMillis see {@link AgentSettings#clientEvictionMillis}
      * @param supervision the service manager, which is told the agent's status
      * @throws IOException if the state directory or the port for peers can't be used; the engine isn't closed then
      */
@@ -85,6 +86,7 @@ public final class AgentNode implements AutoCloseable {
             Identity identity,
             Engine engine,
             Timing timing,
+            int clientEvictionMillis,
             java.nio.file.Path stateDirectory,
             List<Endpoint> masterAddresses,
             @Nullable Tls tls,
@@ -119,7 +121,8 @@ public final class AgentNode implements AutoCloseable {
                         timing.leaseMillis() / 2,
                         timing.leaseMillis() - timing.fenceBudgetMillis(),
                         timing.leaseMillis(),
-                        timing.driftPerMille()),
+                        timing.driftPerMille(),
+                        clientEvictionMillis),
                 new SecureRandom().nextLong(),
                 knownEpoch,
                 left == Long.MIN_VALUE ? left : now + left,

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param metrics the address at which Prometheus reads the agent's metrics; null for none
  * @param health the address at which load balancers ask for this server's health; null for none
  * @param timing the intervals and time limits; the same as the masters'
+ * @param clientEvictionMillis how long a former primary keeps disconnecting its clients after it has become a replica; 0 for never
  * @param server the server's engine, and how to reach the server
  * @param tls the TLS settings towards the masters; null for plain connections, only on loopback or a private network
  */
@@ -32,8 +33,12 @@ public record AgentSettings(
         @Nullable Endpoint metrics,
         @Nullable Endpoint health,
         Timing timing,
+        int clientEvictionMillis,
         EngineSettings server,
         @Nullable TlsSettings tls) {
+
+    /** A JVM caches a name for 30 s by default. The rest covers the DNS update, secondary servers and the TTL. */
+    private static final int DEFAULT_CLIENT_EVICTION_MILLIS = 40_000;
 
     /** Copies the masters. */
     public AgentSettings {
@@ -70,11 +75,13 @@ public record AgentSettings(
         List<Endpoint> masters = root.endpoints("masters", 1, 14);
         Endpoint metrics = root.has("metrics") ? root.endpoint("metrics") : null;
         Endpoint health = root.has("health") ? root.endpoint("health") : null;
+        int clientEvictionMillis = root.intAt("client-eviction-millis", DEFAULT_CLIENT_EVICTION_MILLIS, 0, 3_600_000);
         EngineSettings server = kind.read(
                 root.section("server"), new Surroundings(address, given, stateDirectory, tlsSettings, tls.given()));
         Timing timing = server.leastFenceBudgetMillis() > given.fenceBudgetMillis() && !times.has("fence-budget-millis")
                 ? given.withFenceBudgetMillis(server.leastFenceBudgetMillis())
                 : given;
-        return new AgentSettings(identity, masters, stateDirectory, metrics, health, timing, server, tlsSettings);
+        return new AgentSettings(
+                identity, masters, stateDirectory, metrics, health, timing, clientEvictionMillis, server, tlsSettings);
     }
 }

@@ -187,7 +187,7 @@ public final class HealthAnswers {
             return Verdict.no("it doesn't receive and apply what the primary has");
         }
         if (health.refusesReaders()) {
-            return Verdict.no("it refuses readers (hactl status says why)");
+            return Verdict.no("it refuses readers (hactl status says why), or was the primary until recently");
         }
         if (maxLagMillis == Long.MAX_VALUE) {
             return Verdict.YES;

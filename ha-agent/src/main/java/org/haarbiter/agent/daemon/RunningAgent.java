@@ -51,6 +51,7 @@ final class RunningAgent {
                     settings.identity(),
                     engine,
                     settings.timing(),
+                    settings.clientEvictionMillis(),
                     settings.stateDirectory(),
                     settings.masters(),
                     tls,

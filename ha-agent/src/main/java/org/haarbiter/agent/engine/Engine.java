@@ -90,6 +90,16 @@ public interface Engine extends AutoCloseable {
     void follow(Following following, Duration limit) throws EngineException;
 
     /**
+     * Closes the network connections of applications to a former primary, so that their pools resolve the write name again. Replicas,
+     * the agent and administrative sessions stay connected. With very many clients, one call may close only some of them.
+     *
+     * @return the number of closed connections; 0 for an engine that cannot close connections
+     */
+    default int disconnectClients(Duration limit) throws EngineException {
+        return 0;
+    }
+
+    /**
      * Sets how many acknowledgements each commit of this open primary waits for, without time limit; 0 for none.
      *
      * @param before the number that commits were last seen to wait for. If the number differs now, somebody else has changed it. The

@@ -17,7 +17,7 @@ class PromisesTest {
 
     private final Promises promises = new Promises(
             new Identity("shop", "b", "", new Endpoint("10.0.1.22", 3306), new Endpoint("10.0.1.22", 7500), true),
-            new AgentLimits(1, 1, 1, 1, 1, 1, LONGEST_MILLIS, 10),
+            new AgentLimits(1, 1, 1, 1, 1, 1, LONGEST_MILLIS, 10, 0),
             LONGEST_MILLIS,
             0,
             0);

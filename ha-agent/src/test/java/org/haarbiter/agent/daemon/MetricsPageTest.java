@@ -31,6 +31,7 @@ class MetricsPageTest {
                 new Identity("members", "a", "here", server.address(), new Endpoint("127.0.0.1", 17_401), true),
                 new MemoryEngine(fleet, server),
                 Timing.Profile.NORMAL.timing(),
+                0,
                 directory.resolve("state"),
                 List.of(new Endpoint("127.0.0.1", 1)),
                 null,

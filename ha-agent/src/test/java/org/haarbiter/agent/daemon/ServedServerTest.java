@@ -38,6 +38,7 @@ class ServedServerTest {
                 null,
                 null,
                 Timing.Profile.NORMAL.timing(),
+                0,
                 () -> new MemoryEngine(fleet, server),
                 null);
     }

@@ -68,7 +68,7 @@ final class Script {
             return;
         }
         AgentCore mind = core == null
-                ? start(new AgentLimits(250, 50, 500, 30_000, 500, 2_000, 3_000, 10), 0, Long.MIN_VALUE, "", true)
+                ? start(new AgentLimits(250, 50, 500, 30_000, 500, 2_000, 3_000, 10, 0), 0, Long.MIN_VALUE, "", true)
                 : core;
         switch (line.verb()) {
             case "look" -> look(line, mind);
@@ -169,6 +169,7 @@ final class Script {
         int retry = 500;
         int unanswered = 2_000;
         int known = 0;
+        int eviction = 0;
         long heldUntil = Long.MIN_VALUE;
         String whole = "";
         boolean survives = true;
@@ -180,6 +181,7 @@ final class Script {
                 case "slack" -> slack = line.millis(parts[1], "the slack");
                 case "retry" -> retry = line.millis(parts[1], "the time between tries");
                 case "unanswered" -> unanswered = line.millis(parts[1], "the unanswered time");
+                case "eviction" -> eviction = line.millis(parts[1], "the client eviction period");
                 case "held" -> heldUntil = nowNanos + line.millis(parts[1], "the permission held") * 1_000_000L;
                 case "whole" ->
                     whole = parts[1].equals(AgentCore.LOST)
@@ -189,11 +191,11 @@ final class Script {
                 default ->
                     throw line.wrong(
                             "unknown setting '" + parts[0]
-                                    + "' (known: session, known-epoch, slack, retry, unanswered, held, whole, history-survives)");
+                                    + "' (known: session, known-epoch, slack, retry, unanswered, eviction, held, whole, history-survives)");
             }
         }
         start(
-                new AgentLimits(slack, slack / 5, retry, 30_000, 500, unanswered, 3_000, 10),
+                new AgentLimits(slack, slack / 5, retry, 30_000, 500, unanswered, 3_000, 10, eviction),
                 known,
                 heldUntil,
                 whole,

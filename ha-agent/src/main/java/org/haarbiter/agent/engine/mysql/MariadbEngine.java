@@ -73,7 +73,7 @@ public final class MariadbEngine extends SqlEngine {
             + " ('Daemon','Slave_IO','Slave_SQL','Slave_worker','Binlog Dump','Connect')";
 
     /** The query for clients' sessions, for {@link WriteJam}. */
-    static final String SESSIONS = "SELECT ID, USER, HOST, COMMAND, TIME FROM" + CLIENTS;
+    static final String SESSIONS = "SELECT ID, USER, HOST LIKE '%:%' AS REMOTE, COMMAND, TIME FROM" + CLIENTS;
 
     /** The query for {@link HeldLock}. MariaDB doesn't show which session holds the lock. */
     static final String LOCKED = "SELECT COUNT(*) AS WAITING, 0 AS HOLDER FROM information_schema.PROCESSLIST"

@@ -68,7 +68,7 @@ public final class MysqlEngine extends SqlEngine {
     /** The query for clients' sessions, for {@link WriteJam}. */
     static final String SESSIONS =
             "SELECT PROCESSLIST_ID AS ID, PROCESSLIST_USER AS USER, PROCESSLIST_COMMAND AS COMMAND,"
-                    + " PROCESSLIST_TIME AS TIME FROM performance_schema.threads"
+                    + " PROCESSLIST_TIME AS TIME, CONNECTION_TYPE<>'Socket' AS REMOTE FROM performance_schema.threads"
                     + " WHERE CONNECTION_TYPE IS NOT NULL AND PROCESSLIST_ID IS NOT NULL";
 
     /** The query for waiting statements and the lock's holder, for {@link HeldLock}. */

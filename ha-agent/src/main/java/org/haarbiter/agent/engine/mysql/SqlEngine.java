@@ -1276,6 +1276,15 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     @Override
+    public final int disconnectClients(Duration limit) throws EngineException {
+        try {
+            return jam.cutApplications(command, server(), System.nanoTime() + limit.toNanos());
+        } catch (SqlProblem e) {
+            throw failed("disconnecting the clients of a former primary", e);
+        }
+    }
+
+    @Override
     public final void kill() throws EngineException {
         kill(server(), "a drill");
     }

@@ -1,7 +1,9 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.words.Position;
@@ -21,7 +23,7 @@ import org.slf4j.LoggerFactory;
  *       If no write comes through after a promotion, the sessions from before it are cut.
  * </ul>
  *
- * <p>Any thread may call {@link #promoted} and {@link #cutAll}; the rest is for the thread that probes the server.
+ * <p>Any thread may call {@link #promoted}, {@link #cutAll} and {@link #cutApplications}; the rest is for the thread that probes the server.
  */
 final class WriteJam {
     private static final Logger LOG = LoggerFactory.getLogger(WriteJam.class);
@@ -30,6 +32,10 @@ final class WriteJam {
 
     /** The most sessions that are cut at once; the next probe cuts the rest. */
     static final int MOST_CUT = 1_000;
+
+    /** The accounts that may manage connections, as {@code 'user'@'host'}. MySQL's offline_mode spares the same accounts. */
+    private static final String ADMINISTRATORS = "SELECT DISTINCT GRANTEE FROM information_schema.USER_PRIVILEGES"
+            + " WHERE PRIVILEGE_TYPE IN ('SUPER', 'CONNECTION_ADMIN', 'CONNECTION ADMIN')";
 
     private final MysqlSettings settings;
     private final String sessionsSql;
@@ -58,8 +64,8 @@ final class WriteJam {
     /**
      * Creates the watcher for one server.
      *
-     * @param sessionsSql the query for each client's session: {@code ID}, {@code USER}, {@code COMMAND}, and the {@code TIME} in s spent
-     *     on that command
+     * @param sessionsSql the query for each client's session: {@code ID}, {@code USER}, {@code COMMAND}, the {@code TIME} in s spent
+     *     on that command, and {@code REMOTE}, which is 1 unless the session uses the Unix socket
      */
     WriteJam(MysqlSettings settings, String sessionsSql) {
         this.settings = settings;
@@ -150,19 +156,34 @@ final class WriteJam {
      * @return the number of sessions cut
      */
     int cutAll(Line line, ServerProcess server, long deadline) throws SqlProblem {
-        return cut(line, server, deadline, false);
+        return cut(line, server, deadline, false, Set.of());
     }
 
-    /** Cuts clients' sessions, except local ones that came by the server's socket. {@code SESSIONS} must give each session's host. */
+    /** Cuts clients' sessions, except local ones that came by the server's socket. */
     int cutRemote(Line line, ServerProcess server, long deadline) throws SqlProblem {
-        return cut(line, server, deadline, true);
+        return cut(line, server, deadline, true, Set.of());
     }
 
-    private int cut(Line line, ServerProcess server, long deadline, boolean remote) throws SqlProblem {
+    /** As {@link #cutRemote}, but also spares the sessions of administrative accounts. Any thread. */
+    int cutApplications(Line line, ServerProcess server, long deadline) throws SqlProblem {
+        Rows accounts = line.run(server, ADMINISTRATORS, deadline).get(0);
+        // A session has no user until its login is complete, and may turn out to be a replica's.
+        Set<String> spared = new HashSet<>(Set.of(""));
+        for (int i = 0; i < accounts.size(); i++) {
+            String account = accounts.text(i, 0);
+            spared.add(account.substring(1, account.lastIndexOf("'@'")));
+        }
+        return cut(line, server, deadline, true, spared);
+    }
+
+    private int cut(Line line, ServerProcess server, long deadline, boolean remote, Set<String> sparedUsers)
+            throws SqlProblem {
         Rows sessions = line.run(server, sessionsSql, deadline).get(0);
         List<Long> theirs = new ArrayList<>();
         for (int i = 0; i < sessions.size() && theirs.size() < MOST_CUT; i++) {
-            if (isClient(sessions, i) && (!remote || sessions.text(i, "HOST").contains(":"))) {
+            if (isClient(sessions, i)
+                    && (!remote || sessions.number(i, "REMOTE", 0) == 1)
+                    && !sparedUsers.contains(sessions.text(i, "USER"))) {
                 theirs.add(sessions.number(i, "ID", Long.MAX_VALUE));
             }
         }

@@ -3,12 +3,16 @@ package org.haarbiter.agent.engine.redis;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The commands that end the connections of all clients but the agent's own. The server goes through all its clients for each
  * command. For 9,000 clients, one command per client took 920 ms, and one per account 190 ms.
  */
 final class Kills {
+    /** The most single connections that {@link #ofApplications} closes at once, since the server does nothing else meanwhile. */
+    private static final int MAX_SINGLE_KILLS = 1_000;
+
     private Kills() {}
 
     /**
@@ -36,6 +40,34 @@ final class Kills {
         }
         for (String user : users) {
             kills.add(new String[] {"CLIENT", "KILL", "TYPE", "normal", "USER", user});
+        }
+        return kills;
+    }
+
+    /**
+     * The kill commands for applications only. Redis has no administrative sessions, so connections to the Unix socket count as such.
+     *
+     * @param clients the answer to {@code CLIENT LIST TYPE normal}
+     * @param replication the replicas' account, whose connections are of type normal during their handshake; null if they have none
+     * @param own the agent's connections
+     * @param present the connection that will send the commands
+     */
+    static List<String[]> ofApplications(String clients, @Nullable String replication, List<Long> own, long present) {
+        List<String[]> kills = new ArrayList<>();
+        for (String client : clients.split("\n", -1)) {
+            if (!client.startsWith("id=") || kills.size() == MAX_SINGLE_KILLS) {
+                continue;
+            }
+            long id = Long.parseLong(field(client, "id="));
+            String user = field(client, " user=");
+            // Applications share the default account with replicas that have no other.
+            boolean replica = user.equals(replication) && !user.equals("default");
+            if (id != present
+                    && !own.contains(id)
+                    && !replica
+                    && !field(client, " flags=").contains("U")) {
+                kills.add(new String[] {"CLIENT", "KILL", "ID", Long.toString(id)});
+            }
         }
         return kills;
     }

@@ -528,6 +528,25 @@ final class Orders {
         }
     }
 
+    int disconnectClients(long deadline) throws EngineException {
+        Credentials replication = settings.replication();
+        try {
+            return command.with(watched.living(), deadline, link -> {
+                Object list =
+                        link.run(deadline, List.<String[]>of(Link.CLIENTS)).get(0);
+                List<String[]> kills = Kills.ofApplications(
+                        Link.text(list), replication == null ? null : replication.user(), links.own(), link.id());
+                int clients = 0;
+                for (Object answer : kills.isEmpty() ? List.of() : link.run(deadline, kills)) {
+                    clients += answer instanceof Long number ? number.intValue() : 0;
+                }
+                return clients;
+            });
+        } catch (RedisProblem e) {
+            throw failed("disconnecting the clients of a former primary", e);
+        }
+    }
+
     private static String[] replicaOf(Endpoint source) {
         return new String[] {"REPLICAOF", source.host(), Integer.toString(source.port())};
     }

@@ -174,6 +174,11 @@ public final class RedisEngine implements Engine {
     }
 
     @Override
+    public int disconnectClients(Duration limit) throws EngineException {
+        return orders.disconnectClients(deadline(limit));
+    }
+
+    @Override
     public void requireAcknowledgers(int before, int acknowledgers, Duration limit) throws EngineException {
         orders.requireAcknowledgers(before, acknowledgers, deadline(limit));
     }

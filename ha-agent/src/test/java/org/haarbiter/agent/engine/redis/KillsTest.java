@@ -8,6 +8,22 @@ import org.junit.jupiter.api.Test;
 class KillsTest {
 
     @Test
+    void evictionSparesTheAgentReplicasAndTheUnixSocket() {
+        String clients = """
+                id=3 addr=10.0.0.1:5 flags=N user=default
+                id=4 addr=10.0.0.1:6 flags=N user=default
+                id=5 addr=10.0.0.2:7 flags=N user=repl
+                id=6 addr=/run/redis.sock:0 flags=U user=default
+                id=7 addr=10.0.0.3:6 flags=b user=default""";
+
+        assertThat(Kills.ofApplications(clients, "repl", List.of(3L), 4))
+                .containsExactly(new String[] {"CLIENT", "KILL", "ID", "7"});
+        assertThat(Kills.ofApplications(clients, "default", List.of(3L), 4))
+                .extracting(words -> words[3])
+                .containsExactly("5", "7");
+    }
+
+    @Test
     void aCommandAnAccountAndTheAgentsOwnConnectionsLive() {
         String clients = """
                 id=3 addr=10.0.0.1:5 name= user=ha_agent lib-name=

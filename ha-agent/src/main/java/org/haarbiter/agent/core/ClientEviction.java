@@ -1,0 +1,114 @@
+package org.haarbiter.agent.core;
+
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.words.Goal;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.Role;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when the clients of a former primary are disconnected. A connection pool keeps a connection that answers pings, even if
+ * every write on it fails. One disconnect is not enough, because a client with a cached write name reconnects to the same server. So
+ * the disconnect is repeated while the member is fenced, and for the eviction period after it has become a replica. One thread.
+ */
+final class ClientEviction {
+    /** The delay of the first disconnect. The switch needs the server and the agent first, and DNS names the new primary only later. */
+    private static final long FIRST_DELAY_NANOS = 200_000_000;
+
+    private static final long INTERVAL_NANOS = 1_000_000_000;
+    private static final long UNSET = Long.MAX_VALUE;
+
+    private final long periodNanos;
+
+    /** True until the first goal of a restarted agent, which does not know whether its server was the primary. */
+    private boolean roleUnknown;
+
+    /** True if the server is the primary, or clients may still take it for the primary. */
+    private boolean wasPrimary;
+
+    private long nextNanos = UNSET;
+    private long endNanos = UNSET;
+
+    /** True if the newest disconnect began after the end of the period. */
+    private boolean lastRound;
+
+    private @Nullable Problem failure;
+
+    /**
+     * Creates the state of a new agent.
+     *
+     * @param periodMillis the eviction period; 0 if clients are never disconnected
+     * @param restarted true if an earlier agent of this member accepted a goal
+     */
+    ClientEviction(int periodMillis, boolean restarted) {
+        this.periodNanos = AgentLimits.nanos(periodMillis);
+        this.roleUnknown = restarted;
+    }
+
+    /** Takes the current goal. Called on every turn of the agent, whatever the server's state. */
+    void update(Observation server, Goal goal, long nowNanos) {
+        Role role = goal.role();
+        if (periodNanos == 0 || role == Role.OBSERVE) {
+            return;
+        }
+        if (role == Role.PRIMARY || role == Role.DRAINED || role == Role.KILLED) {
+            // A drain may be aborted, and its clients then continue on their connections.
+            reset(true);
+            return;
+        }
+        if (roleUnknown && server.told()) {
+            // Promotion removes the source, so a server without one may have been the primary.
+            reset(server.source() == null);
+        }
+        if (wasPrimary && nextNanos == UNSET) {
+            nextNanos = nowNanos + FIRST_DELAY_NANOS;
+        }
+        // A fenced member cannot tell whether it has a successor yet.
+        if (wasPrimary && role == Role.REPLICA && endNanos == UNSET) {
+            endNanos = nowNanos + periodNanos;
+        }
+    }
+
+    private void reset(boolean primary) {
+        roleUnknown = false;
+        wasPrimary = primary;
+        nextNanos = UNSET;
+        endNanos = UNSET;
+        lastRound = false;
+        failure = null;
+    }
+
+    /** True while clients are evicted. Readers must then be sent elsewhere, or they would be disconnected too. */
+    boolean active() {
+        return nextNanos != UNSET;
+    }
+
+    /** Starts the disconnect that is due; null for none. The caller must report its end to {@link #ended}. */
+    Step.@Nullable DisconnectClients start(Observation server, Goal goal, long nowNanos) {
+        if (nowNanos < nextNanos || server.writable() || (goal.role() != Role.REPLICA && goal.role() != Role.FENCED)) {
+            return null;
+        }
+        lastRound = nowNanos >= endNanos;
+        return new Step.DisconnectClients(goal.epoch());
+    }
+
+    /**
+     * Records the end of a disconnect. The eviction ends with the first successful disconnect after the period.
+     *
+     * @param problem why it failed; null if it succeeded
+     */
+    void ended(@Nullable Problem problem, long nowNanos) {
+        if (lastRound && problem == null) {
+            reset(false);
+        } else if (active()) {
+            failure = problem;
+            nextNanos = nowNanos + INTERVAL_NANOS;
+        }
+    }
+
+    /** Why the last disconnect failed; null if it did not. */
+    @Nullable
+    Problem failure() {
+        return failure;
+    }
+}
