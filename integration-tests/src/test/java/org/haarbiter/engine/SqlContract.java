@@ -28,6 +28,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.haarbiter.agent.daemon.AgentLoop;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Following;
@@ -507,6 +508,48 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(rows(replica)).contains(1L, 2L, 3L);
         assertThat(replica.server.askRoot("SELECT COUNT(title) FROM app.reports"))
                 .isEqualTo("0");
+    }
+
+    /** The reader blocks a replicated ALTER TABLE on the only replica that could acknowledge the new primary's commits. */
+    @Test
+    void aReaderDoesNotKeepAReplicaFromTheNewPrimary() throws Exception {
+        losslessGroup(3);
+        Seat<SqlServer> primary = seats.get(0);
+        Seat<SqlServer> candidate = seats.get(1);
+        Seat<SqlServer> replica = seats.get(2);
+        primary.server.asRoot("CREATE TABLE app.reports (id BIGINT PRIMARY KEY)");
+        primary.write(1);
+        awaitRow(replica, 1);
+        try (Connection report = replica.server.root();
+                Statement reading = report.createStatement()) {
+            reading.execute("START TRANSACTION");
+            reading.executeQuery("SELECT COUNT(*) FROM app.reports").close();
+            primary.server.asRoot("ALTER TABLE app.reports ADD COLUMN title VARCHAR(9)");
+            primary.write(2);
+            Position written = position(primary, primary.look().applied());
+            awaitRow(candidate, 2);
+            replica.await(
+                    "the ALTER TABLE",
+                    seen -> position(replica, seen.received()).covers(written));
+            primary.server.kill9();
+            candidate.engine.seal(Seat.LIMIT);
+            replica.engine.seal(Seat.LIMIT);
+            candidate.engine.promote(new Promotion(2, written.toString(), 1), () -> true, Seat.LIMIT);
+
+            Following following = new Following(candidate.server.address(), true);
+            long deadline = System.nanoTime() + Seat.LIMIT.toNanos();
+            while (true) {
+                try {
+                    replica.engine.follow(following, Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS));
+                    break;
+                } catch (EngineException e) {
+                    assertThat(System.nanoTime() - deadline).as(e.getMessage()).isNegative();
+                }
+            }
+            assertThat(CompletableFuture.runAsync(() -> insist(candidate, 3))).succeedsWithin(Seat.LIMIT);
+        }
+        awaitRow(replica, 3);
+        assertThat(rows(replica)).contains(1L, 2L, 3L);
     }
 
     /** HikariCP keeps a connection on which every write is rejected, because it still answers pings. */

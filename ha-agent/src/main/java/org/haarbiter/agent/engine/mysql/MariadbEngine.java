@@ -85,6 +85,9 @@ public final class MariadbEngine extends SqlEngine {
     /** The position at which the last attempt to apply everything ended. Only the command thread uses it. */
     private String stuckAt = "";
 
+    /** The applier's progress over all attempts to change the source; one attempt may be too short to tell. Command thread only. */
+    private Standstill repointStandstill = new Standstill();
+
     private final MariadbRelay relay = new MariadbRelay();
     private final @Nullable Tls tls;
     private final @Nullable CopyPort copies;
@@ -541,11 +544,15 @@ public final class MariadbEngine extends SqlEngine {
     /**
      * As {@link #awaitApplied}, for a replica that is about to follow a server that has all those changes. A replica that makes no
      * progress between two attempts never will, as with a transaction whose rest didn't come. The new source sends the remainder again.
+     *
+     * @param newSource true if the source changes. Its commits may wait for this replica, so readers that block the applier are
+     *     disconnected
      */
-    private Rows appliedOrStuck(Rows positions, String upTo, long deadline) throws EngineException {
+    private Rows appliedOrStuck(Rows positions, String upTo, boolean newSource, long deadline) throws EngineException {
         long half = System.nanoTime() + (deadline - System.nanoTime()) / 2;
         try {
-            Rows applied = awaitApplied(positions, upTo, null, half);
+            Rows applied = awaitApplied(positions, upTo, newSource ? repointStandstill : null, half);
+            repointStandstill = new Standstill();
             stuckAt = "";
             return applied;
         } catch (EngineException e) {
@@ -663,6 +670,7 @@ public final class MariadbEngine extends SqlEngine {
         long deadline = System.nanoTime() + limit.toNanos();
         String aim = "following " + following.source();
         requireWhole(aim);
+        awaitEarlierStatement(aim, deadline);
         takeUpRelay(server(), deadline);
         List<Rows> results =
                 run(aim + ": refusing writes", "SET GLOBAL read_only=1;" + POSITIONS + ";" + lookSql(), deadline);
@@ -815,13 +823,13 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (now.applier() && !MariadbDelay.delays(this, deadline)) {
             // Stopping the applier as well drops what it hasn't applied yet.
-            positions = appliedOrStuck(positions, now.received().toString(), deadline);
+            positions = appliedOrStuck(positions, now.received().toString(), !source.equals(seen.source()), deadline);
         } else if (seen.input() != Replication.Input.STOPPED) {
             positions = run(aim, POSITIONS, deadline).get(0);
         }
         relay.dropped(plus(parse(positions.text(0, 0)), parse(positions.text(0, 1))));
         boolean wrote = !parse(positions.text(0, 0)).covers(parse(positions.text(0, 1)));
-        run(
+        runPastReaders(
                 aim,
                 (anew ? "" : "STOP SLAVE;") + flag + "CHANGE MASTER TO MASTER_HOST=" + quoted(source.host())
                         + ", MASTER_PORT=" + source.port()

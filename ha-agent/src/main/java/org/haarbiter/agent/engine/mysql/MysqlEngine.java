@@ -414,7 +414,8 @@ public final class MysqlEngine extends SqlEngine {
                 server(),
                 "SET GLOBAL offline_mode=1",
                 System.nanoTime() + CUT_NANOS);
-        return tryRun(query, deadline);
+        // The offline mode spares administrative accounts, such as a backup's.
+        return tryRunPastReaders(query, deadline);
     }
 
     private static boolean notAReplica(SqlProblem e) {
@@ -627,6 +628,7 @@ public final class MysqlEngine extends SqlEngine {
         if (following.acknowledges() && !semiSync.replica()) {
             throw notLoaded(aim + " with acknowledgements");
         }
+        awaitEarlierStatement(aim, deadline);
         Replication now = refuseWrites(aim, deadline);
         String flag = semiSync.replica() && now.semiSync().acknowledging() != following.acknowledges()
                 ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (following.acknowledges() ? 1 : 0) + ";"
@@ -770,8 +772,9 @@ public final class MysqlEngine extends SqlEngine {
             // While the applier runs, the relay log with what isn't applied yet survives the change.
             String applier = now.applier() ? "" : START_APPLIER + ";";
             try {
-                tryRun(
-                        CUT_INPUT + ";" + applier + flag + place + OWN_CHANNEL + ";" + START + ";" + ALLOW_READS,
+                tryRunPastReaders(
+                        new ResumableQuery(CUT_INPUT + ";" + applier + flag + place + OWN_CHANNEL + ";" + START + ";"
+                                + ALLOW_READS),
                         deadline);
                 return;
             } catch (SqlProblem e) {

@@ -1267,11 +1267,44 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * avoids offline_mode, which also cuts the server's new replicas and spares a backup's account.
      */
     final void cutSessions(long deadline) throws EngineException {
+        // Not on the command session, which may be waiting for one of these clients.
         String step = "cutting clients, of whom one may hold up replication";
         try {
-            LOG.warn("{}: {} sessions", step, jam.cutAll(command, server(), deadline));
+            LOG.warn("{}: {} sessions", step, jam.cutAll(fenceSecond, server(), deadline));
         } catch (SqlProblem e) {
             LOG.warn("{}: {}", step, e.getMessage());
+        }
+    }
+
+    /**
+     * As {@link #tryRun}, for statements that stop a replication thread. They wait for an applier that a reader's lock blocks, so the
+     * clients are disconnected if no response has arrived after a second.
+     */
+    final List<Rows> tryRunPastReaders(ResumableQuery query, long deadline) throws EngineException, SqlProblem {
+        try {
+            return tryRun(query, Math.min(deadline, System.nanoTime() + Standstill.READERS_NANOS));
+        } catch (SqlProblem e) {
+            if (e.kind() != SqlProblem.Kind.NO_ANSWER || System.nanoTime() - deadline >= 0) {
+                throw e;
+            }
+        }
+        cutSessions(deadline);
+        return tryRun(query, deadline);
+    }
+
+    /** As {@link #tryRunPastReaders}; the message of a failure begins with {@code aim}. */
+    final void runPastReaders(String aim, String sql, long deadline) throws EngineException {
+        try {
+            tryRunPastReaders(new ResumableQuery(sql), deadline);
+        } catch (SqlProblem e) {
+            throw failed(aim, e);
+        }
+    }
+
+    /** Waits for a statement that an earlier command left running. A reader may block it, and with it every later command. */
+    final void awaitEarlierStatement(String aim, long deadline) throws EngineException {
+        if (command.outstanding()) {
+            runPastReaders(aim, "DO 0", deadline);
         }
     }
 
