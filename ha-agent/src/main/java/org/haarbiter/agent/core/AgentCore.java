@@ -315,6 +315,17 @@ public final class AgentCore {
 
     // The group's other agents.
 
+    /**
+     * Takes evidence from outside the state directory that an earlier agent managed this server process. A writable server is then
+     * fenced unless a leader confirms it in time. Evidence for another process than the current one is ignored.
+     */
+    public void adoptedEarlier(String instance) {
+        Observation server = seen;
+        if (server != null && server.instance().equals(instance)) {
+            fences.adoptedEarlier();
+        }
+    }
+
     /** The agent's disk holds this epoch now. */
     public void remembered(long epoch) {
         promises.remembered(epoch);

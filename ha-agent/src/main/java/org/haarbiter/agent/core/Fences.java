@@ -24,7 +24,7 @@ final class Fences {
     /**
      * True if an earlier agent accepted a goal: it left an epoch on disk, or a lease before it had written down of which epoch that was.
      */
-    private final boolean tookOrders;
+    private boolean tookOrders;
 
     private final long unansweredEndNanos;
 
@@ -54,6 +54,11 @@ final class Fences {
                 ? nowNanos + AgentLimits.nanos(limits.unansweredMillis())
                 : heldUntilNanos - AgentLimits.nanos(limits.leaseSlackMillis());
         this.tookOrders = knownEpoch > 0 || heldUntilNanos != Long.MIN_VALUE;
+    }
+
+    /** Notes that an earlier agent accepted a goal, although the state directory does not show it. */
+    void adoptedEarlier() {
+        tookOrders = true;
     }
 
     /** True if the server takes commands. An open connection still works while the server refuses new connections. */

@@ -27,11 +27,13 @@ import org.haarbiter.settings.Timing;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
 import org.haarbiter.words.Unreached;
@@ -67,6 +69,8 @@ public final class AgentNode implements AutoCloseable {
     private final AgentLoop loop;
     private final SourceTrials sources;
     private final StateDirectoryProbe stateProbe;
+    private final AdoptionMarker adoption;
+    private final ExecutorService adoptionWriter = singleThread("agent-adoption");
 
     // Only the loop's thread uses these.
     private final AgentCore core;
@@ -105,11 +109,8 @@ public final class AgentNode implements AutoCloseable {
         this.wholeHistory = new WholeHistory(stateDirectory);
         long left = leftLease.take(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
         long now = Ticker.SYSTEM.nanos();
-        this.epochWriter = Executors.newSingleThreadExecutor(task -> {
-            Thread thread = new Thread(task, "agent-epoch");
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.epochWriter = singleThread("agent-epoch");
+        this.adoption = new AdoptionMarker(identity.group(), identity.member(), engine::dataDirectory, adoptionWriter);
         this.core = new AgentCore(
                 identity,
                 engine.traits(),
@@ -193,6 +194,14 @@ public final class AgentNode implements AutoCloseable {
         stateProbe.start();
     }
 
+    private static ExecutorService singleThread(String name) {
+        return Executors.newSingleThreadExecutor(task -> {
+            Thread thread = new Thread(task, name);
+            thread.setDaemon(true);
+            return thread;
+        });
+    }
+
     /** The health answers for load balancers. */
     HealthAnswers health(Identity identity, Timing timing) {
         int staleMillis = Math.max(LEAST_STALE_MILLIS, 2 * timing.silenceMillis() + timing.hungMillis());
@@ -218,6 +227,14 @@ public final class AgentNode implements AutoCloseable {
             remember(epoch);
         }
         wholeHistory.saw(core.wholeHistory(), epochWriter);
+        Sighting server = heartbeat.sighting();
+        if (server.state() == ServerState.RUNNING || server.state() == ServerState.REFUSING) {
+            Goal goal = core.goal();
+            adoption.update(
+                    server.instance(),
+                    goal != null && goal.role() != Role.OBSERVE,
+                    instance -> loop.post(() -> core.adoptedEarlier(instance)));
+        }
     }
 
     private void remember(long epoch) {
@@ -406,6 +423,7 @@ public final class AgentNode implements AutoCloseable {
             renewal.close();
         }
         epochWriter.shutdownNow();
+        adoptionWriter.shutdownNow();
         engine.close();
         stateProbe.close();
     }

@@ -33,6 +33,11 @@ public interface Engine extends AutoCloseable {
      */
     void onDeath(DeathListener listener);
 
+    /** The server's data directory as the agent reaches it; null if the agent keeps no files there. Any thread; does not block. */
+    default @Nullable Path dataDirectory() {
+        return null;
+    }
+
     /**
      * Kills the server's process, as a fault would: for drills. Whoever supervises the server starts it again.
      *

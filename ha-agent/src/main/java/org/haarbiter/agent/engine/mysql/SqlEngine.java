@@ -533,6 +533,11 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return why;
     }
 
+    @Override
+    public final Path dataDirectory() {
+        return settings.dataDirectory();
+    }
+
     // Death.
 
     @Override

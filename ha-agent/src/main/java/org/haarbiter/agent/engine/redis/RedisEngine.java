@@ -81,6 +81,15 @@ public final class RedisEngine implements Engine {
         return TRAITS;
     }
 
+    @Override
+    public @Nullable Path dataDirectory() {
+        Attached server = looks.watched().server();
+        // The server's dir setting is its working directory.
+        return settings.dataDirectory() != null || server == null
+                ? settings.dataDirectory()
+                : Path.of("/proc/" + server.process().pid() + "/cwd");
+    }
+
     // Death.
 
     @Override

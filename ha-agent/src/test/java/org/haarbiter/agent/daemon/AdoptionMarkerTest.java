@@ -1,0 +1,41 @@
+package org.haarbiter.agent.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class AdoptionMarkerTest {
+    @TempDir
+    Path data;
+
+    private final List<String> found = new ArrayList<>();
+
+    private AdoptionMarker newAgent(String member) {
+        return new AdoptionMarker("shop", member, () -> data, Runnable::run);
+    }
+
+    @Test
+    void nothingIsWrittenBeforeAdoption() {
+        newAgent("db1").update("boot/7/1", false, found::add);
+        assertThat(data).isEmptyDirectory();
+        assertThat(found).isEmpty();
+    }
+
+    @Test
+    void theNextAgentFindsTheMarkerOnlyForTheSameMemberAndProcess() {
+        AdoptionMarker first = newAgent("db1");
+        first.update("boot/7/1", false, found::add);
+        first.update("boot/7/1", true, found::add);
+
+        newAgent("db1").update("boot/7/2", false, found::add);
+        newAgent("db2").update("boot/7/1", false, found::add);
+        assertThat(found).isEmpty();
+
+        newAgent("db1").update("boot/7/1", false, found::add);
+        assertThat(found).containsExactly("boot/7/1");
+    }
+}
