@@ -89,6 +89,7 @@ public enum ProblemCode {
 
     // Elasticsearch
     ES_ALIAS_MISSING,
+    ES_SHARDS_NOT_STARTED,
     ES_DATA_NOT_VERIFIED,
     ES_CHECKPOINT_UNREADABLE,
     ES_CHECKPOINT_STALE,

@@ -2,7 +2,11 @@ package org.haarbiter.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -42,6 +46,11 @@ class ElasticsearchEngineIT {
             {"settings": {"number_of_replicas": 0}, "aliases": {"%s": {"is_write_index": false}}}
             """.formatted(ElasticsearchCluster.WRITES);
 
+    private static final String TENANT_ALIAS = """
+            {"actions": [{"add": {"index": "app-writes-1", "alias": "app-writes", "is_write_index": false, "is_hidden": true,
+              "filter": {"term": {"n": 7}}, "index_routing": "a", "search_routing": "a,b"}}]}
+            """;
+
     @TempDir
     Path work;
 
@@ -53,7 +62,27 @@ class ElasticsearchEngineIT {
             cluster.awaitReady(LIMIT);
             cluster.provision();
             ElasticsearchNode node = cluster.nodes().get(0);
+            demand(cluster, "POST", "/_aliases", TENANT_ALIAS);
+            // An index that only has an alias with a similar name, and an archived index behind the alias itself.
+            demand(cluster, "PUT", "/other?wait_for_active_shards=0", blockedIndex("app-writes-other"));
+            demand(cluster, "PUT", "/app-writes-0?wait_for_active_shards=0", blockedIndex(ElasticsearchCluster.WRITES));
+            JsonNode original = configuration(node);
             try (Engine engine = beside(node)) {
+                String instance = await(
+                                engine,
+                                seen -> seen.problems().stream()
+                                        .anyMatch(problem -> problem.code() == ProblemCode.CONNECTION_NOT_SECURE))
+                        .instance();
+                assertThat(configuration(node)).as("before adoption").isEqualTo(original);
+
+                engine.markAdopted();
+                assertThat(await(engine, seen -> released(node)).instance()).isEqualTo(instance);
+                assertThat(configuration(node).path("indices"))
+                        .as("after the start of the shards")
+                        .isEqualTo(original.path("indices"));
+                demand(cluster, "DELETE", "/other,app-writes-0", "");
+                JsonNode closed = configuration(node).path("indices");
+                cluster.awaitGreen(LIMIT);
                 await(engine, seen -> seen.state() == ServerState.RUNNING);
                 engine.promote(new Promotion(1, "", 0), () -> true, ORDER);
                 await(engine, Observation::writable);
@@ -93,6 +122,9 @@ class ElasticsearchEngineIT {
 
                 engine.fence(ORDER, Patience.NONE);
                 assertThat(await(engine, seen -> !seen.writable()).state()).isEqualTo(ServerState.RUNNING);
+                assertThat(configuration(node).findValues("aliases"))
+                        .as("after a promotion and a fence")
+                        .isEqualTo(closed.findValues("aliases"));
                 // A drain that outlasts the lease meets the fence, and finds its work done.
                 engine.drain(ORDER);
                 // Refused where the aliases had stayed open behind the order.
@@ -119,6 +151,7 @@ class ElasticsearchEngineIT {
             primary.liftStartFence(LIMIT);
             ElasticsearchNode node = backup.nodes().get(0);
             try (Engine engine = beside(node)) {
+                engine.markAdopted();
                 await(engine, seen -> seen.state() == ServerState.RUNNING);
                 demand(primary, "PUT", "/" + ROLLED_OVER, ROLLED_OVER_BODY);
                 Following following = new Following(primary.address(), true);
@@ -168,6 +201,30 @@ class ElasticsearchEngineIT {
                         .as("the newest index takes the writes")
                         .isTrue();
             }
+        }
+    }
+
+    private static String blockedIndex(String alias) {
+        return """
+                {"settings": {"number_of_replicas": 0, "index.blocks.write": true},
+                 "aliases": {"%s": {"is_write_index": false, "is_hidden": true}}}
+                """.formatted(alias);
+    }
+
+    /** The cluster's settings, and the aliases, mappings and settings of every index. */
+    private static JsonNode configuration(ElasticsearchNode node) throws IOException {
+        ObjectNode all = JsonNodeFactory.instance.objectNode();
+        all.set("cluster", node.ask("GET", "/_cluster/settings", "").body());
+        all.set("indices", node.ask("GET", "/app-*,other*,ha-*", "").body());
+        assertThat(all.path("indices").has("app-writes-1")).isTrue();
+        return all;
+    }
+
+    private static boolean released(ElasticsearchNode node) {
+        try {
+            return !configuration(node).at("/cluster/transient").isEmpty();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 

@@ -39,6 +39,7 @@ import org.haarbiter.words.PeerList;
 import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.Role;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -195,7 +196,18 @@ public final class AgentLoop implements AutoCloseable {
 
     /** A leader's answer. On the loop's thread. */
     public void answered(Answer answer) {
-        run(() -> core.answered(answer, ticker.nanos()));
+        run(() -> {
+            core.answered(answer, ticker.nanos());
+            if (managed()) {
+                engine.markAdopted();
+            }
+        });
+    }
+
+    /** True if the current goal lets the agent change its server. On the loop's thread. */
+    boolean managed() {
+        Goal goal = core.goal();
+        return goal != null && goal.role() != Role.OBSERVE;
     }
 
     /** Answers another agent that asks for a lease. On the loop's thread. */

@@ -105,6 +105,9 @@ public final class AgentNode implements AutoCloseable {
         this.rememberedEpoch = knownEpoch;
         this.stateProbe = new StateDirectoryProbe(
                 stateDirectory, StateDirectoryProbe::writeFile, StateDirectoryProbe.INTERVAL, Ticker.SYSTEM);
+        if (knownEpoch > 0) {
+            engine.markAdopted();
+        }
         this.leftLease = new LeftLease(stateDirectory);
         this.wholeHistory = new WholeHistory(stateDirectory);
         long left = leftLease.take(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
@@ -222,7 +225,8 @@ public final class AgentNode implements AutoCloseable {
         LinkClient.sendToAll(receivers, heartbeat);
         supervision.status(() -> status(heartbeat.sighting()));
         long epoch = heartbeat.sighting().acceptedEpoch();
-        if (epoch > rememberedEpoch && !remembering) {
+        // A stored epoch means that the member is adopted, which an observed member of an adopted group is not.
+        if (epoch > rememberedEpoch && !remembering && loop.managed()) {
             remembering = true;
             remember(epoch);
         }

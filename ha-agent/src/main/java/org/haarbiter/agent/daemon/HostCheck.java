@@ -100,10 +100,6 @@ final class HostCheck {
             findings.add(new Finding(
                     "server: its agent runs, and tells the masters what is missing (hactl check " + group + ")",
                     List.of()));
-        } else if (settings.server().changesServerOnOpen()) {
-            findings.add(new Finding(
-                    "server: not looked at; once its agent runs, hactl check " + group + " says what is missing",
-                    List.of()));
         } else {
             try (Engine engine = settings.server().open()) {
                 findings.add(server(engine));

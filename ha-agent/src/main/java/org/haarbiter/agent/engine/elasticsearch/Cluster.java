@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param uuid the cluster's permanent identity
  * @param incarnation the value that an agent wrote when the whole cluster had come up; empty if no agent has
  * @param elected the id of the elected node; empty while there is none
+ * @param electedProcess the ephemeral id of the elected node, which changes with each of its starts; empty while there is none
  * @param term the term of the newest election that the node knows
  * @param names the names of the nodes, by id
  * @param readOnly true if the cluster refuses every write because of the block that agents set
@@ -27,6 +28,7 @@ record Cluster(
         String uuid,
         String incarnation,
         String elected,
+        String electedProcess,
         long term,
         TreeMap<String, String> names,
         boolean readOnly,
@@ -62,8 +64,8 @@ record Cluster(
      */
     static String path(String index) {
         return "/_cluster/state/master_node,nodes,blocks,metadata/" + index
-                + "?local=true&ignore_unavailable=true&filter_path=cluster_uuid,master_node,nodes.*.name,blocks.global,"
-                + "blocks.indices.*.*.description,blocks.indices.*.*.levels,metadata.cluster_coordination.term";
+                + "?local=true&ignore_unavailable=true&filter_path=cluster_uuid,master_node,nodes.*.name,nodes.*.ephemeral_id,"
+                + "blocks.global,blocks.indices.*.*.description,blocks.indices.*.*.levels,metadata.cluster_coordination.term";
     }
 
     /** The request path for the cluster's settings, which the state doesn't include. */
@@ -115,6 +117,7 @@ record Cluster(
                 state.path("cluster_uuid").asText(""),
                 incarnation,
                 master.equals("null") ? "" : master,
+                state.path("nodes").path(master).path("ephemeral_id").asText(""),
                 state.path("metadata").path("cluster_coordination").path("term").asLong(0),
                 names,
                 blocks.has(BLOCK_READ_ONLY),

@@ -74,6 +74,11 @@ public final class ElasticsearchEngine implements Engine {
         listener = deathListener;
     }
 
+    @Override
+    public void markAdopted() {
+        looks.markAdopted();
+    }
+
     private static long deadline(Duration limit) {
         return System.nanoTime() + limit.toNanos();
     }

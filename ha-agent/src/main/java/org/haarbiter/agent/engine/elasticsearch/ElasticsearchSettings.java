@@ -96,11 +96,6 @@ public record ElasticsearchSettings(
         return CLUSTER_FENCE_MILLIS;
     }
 
-    @Override
-    public boolean changesServerOnOpen() {
-        return true;
-    }
-
     /** A description without the password. */
     @Override
     public String toString() {

@@ -70,11 +70,19 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
 
     private volatile boolean acknowledging = true;
     private volatile boolean sealed;
+    private volatile boolean adopted;
+    private volatile boolean shardsHeld;
 
     // Only the observing thread uses these.
     private @Nullable CompletableFuture<Answers> outstanding;
 
     private long masterlessNanos;
+
+    /**
+     * Stands in for the incarnation before adoption, when the agent may not store one. The same value is stored afterwards, so adoption
+     * doesn't look like a restart.
+     */
+    private String provisionalIncarnation = "";
 
     /** The node has been part of a cluster with an elected node since its process began. */
     private boolean joined;
@@ -108,6 +116,23 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
     @Nullable
     JsonNode aliases() {
         return aliases;
+    }
+
+    /** Allows probes to store the incarnation and to start the shards. */
+    void markAdopted() {
+        adopted = true;
+    }
+
+    /** True if the last probe found no active primary shard, and no agent had released them. */
+    boolean shardsHeld() {
+        return shardsHeld;
+    }
+
+    /** The stored incarnation, or the provisional one while it is valid; otherwise empty. */
+    private String incarnation(Cluster now) {
+        return now.incarnation().isEmpty() && provisionalIncarnation.equals(now.electedProcess())
+                ? provisionalIncarnation
+                : now.incarnation();
     }
 
     void follows(@Nullable Endpoint now, boolean acknowledges) {
@@ -235,7 +260,14 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         Attached node = Objects.requireNonNull(watched.server());
         Cluster now = answers.cluster();
         Cluster before = cluster;
-        if (before != null && !before.incarnation().equals(now.incarnation())) {
+        String incarnationBefore = before == null ? "" : incarnation(before);
+        boolean mayChange = adopted;
+        if (!now.incarnation().isEmpty()) {
+            provisionalIncarnation = "";
+        } else if (!mayChange) {
+            provisionalIncarnation = now.electedProcess();
+        }
+        if (before != null && !incarnationBefore.equals(incarnation(now))) {
             // All its nodes were down at once: what they hadn't written to disk yet is gone.
             upkeep.compareNoMore();
         }
@@ -243,7 +275,7 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         aliases = answers.aliases();
 
         long nanos = System.nanoTime();
-        upkeep.saw(node, now);
+        upkeep.saw(node, now, mayChange);
         if (now.elected().isEmpty()) {
             masterlessNanos = masterlessNanos == 0 ? nanos : masterlessNanos;
             long without = (nanos - masterlessNanos) / 1_000_000;
@@ -268,16 +300,18 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         // OpenSearch doesn't count them.
         int missing = health.path("unassigned_primary_shards")
                 .asInt(health.path("status").asText().equals("red") ? 1 : 0);
-        if (now.recovered() && now.incarnation().isEmpty()) {
+        boolean held = now.incarnation().isEmpty() && primaries == 0;
+        shardsHeld = held;
+        if (mayChange && now.recovered() && now.incarnation().isEmpty()) {
             upkeep.bringUp(now, primaries > 0);
         }
         ServerState state = ServerState.RUNNING;
         String detail = "";
         List<Problem> problems = new ArrayList<>(upkeep.problems());
-        boolean takesWrites = !open.isEmpty() && !now.readOnly() && now.recovered();
+        boolean takesWrites = !open.isEmpty() && !now.readOnly() && now.recovered() && !held;
         TreeSet<String> served = Cluster.behind(settings.aliases(), present);
         // A cluster that somebody had made read-only before any agent knew it can't be given an incarnation.
-        boolean known = !now.incarnation().isEmpty() || (now.unchangeable() && primaries > 0);
+        boolean known = !incarnation(now).isEmpty() || (now.unchangeable() && primaries > 0);
         if (!now.recovered() || !known) {
             state = ServerState.STARTING;
             detail = !now.stopped().isEmpty()
@@ -285,7 +319,7 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
                     : primaries == 0 ? "its shards aren't there yet" : "its agent is making itself known";
         } else {
             List<Problem> refusals = refusals(now, served, takesWrites);
-            List<String> troubles = new ArrayList<>(withoutNode(missing));
+            List<String> troubles = new ArrayList<>(withoutNode(held ? 0 : missing));
             // Under the arbiter's own order neither Elasticsearch nor a person can take them back: it must be let in
             // first.
             if (now.readOnly()) {
@@ -295,6 +329,13 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
             }
             detail = String.join("; ", troubles);
             state = detail.isEmpty() ? ServerState.RUNNING : ServerState.REFUSING;
+        }
+        if (held && !mayChange) {
+            problems.add(Problem.warning(
+                    ProblemCode.ES_SHARDS_NOT_STARTED,
+                    "No primary shard is active, and the agent does not start them before the group is adopted.",
+                    "Name the primary with hactl promote, or raise " + Cluster.INITIAL_RECOVERIES
+                            + " with a transient cluster setting."));
         }
         watched.told(takesWrites);
         long heard = checkpoints.heardMillis(nanos);
@@ -375,12 +416,13 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         String applied = checkpoints.applied();
         boolean receiving = source != null && !sealed;
         long term = now.elected().equals(node.id()) ? Math.max(1, now.term()) : 0;
-        String whole = now.incarnation().isEmpty() ? "" : now.uuid() + "/" + now.incarnation();
+        String incarnation = incarnation(now);
+        String whole = incarnation.isEmpty() ? "" : now.uuid() + "/" + incarnation;
         return new Observation(
                 new ServerStatus(
                         state,
                         detail,
-                        node.process().instance() + "/" + now.incarnation(),
+                        node.process().instance() + "/" + incarnation,
                         now.uuid(),
                         node.version(),
                         writable),

@@ -1,6 +1,9 @@
 package org.haarbiter.agent.engine.elasticsearch;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -31,6 +34,7 @@ final class Orders {
     private static final Logger LOG = LoggerFactory.getLogger(Orders.class);
     private static final long POLL_NANOS = 3_000_000;
     private static final int FORBIDDEN = 403;
+    private static final String WRITE_INDEX = "is_write_index";
     private static final Pattern NUMBER = Pattern.compile("[0-9]+");
 
     /** The longest index name that Elasticsearch accepts, in bytes. */
@@ -82,22 +86,20 @@ final class Orders {
     private static void setAliases(
             ElasticsearchSettings settings, Rest rest, JsonNode present, boolean open, long deadline)
             throws RestProblem {
-        List<String> actions = new ArrayList<>();
+        ObjectNode request = JsonNodeFactory.instance.objectNode();
+        ArrayNode actions = request.putArray("actions");
+        List<String> touched = new ArrayList<>();
         for (String alias : settings.aliases()) {
-            List<String> indices = new ArrayList<>();
-            present.properties().forEach(index -> {
-                if (index.getValue().path("aliases").has(alias)) {
-                    indices.add(index.getKey());
-                }
-            });
-            if (open && indices.size() > 1) {
-                // Rolled over: the newest takes the writes.
-                indices.sort(Comparator.comparing(Orders::byNumbers));
-                indices.subList(0, indices.size() - 1).clear();
-            }
-            for (String index : indices) {
-                actions.add("{\"add\":{\"index\":\"" + index + "\",\"alias\":\"" + alias + "\",\"is_write_index\":"
-                        + open + "}}");
+            for (String index : indicesToChange(alias, present, open)) {
+                // An add action replaces the whole alias, so it must repeat the filter, the routing and is_hidden.
+                ObjectNode add = actions.addObject().putObject("add");
+                present.path(index)
+                        .path("aliases")
+                        .path(alias)
+                        .properties()
+                        .forEach(property -> add.set(property.getKey(), property.getValue()));
+                add.put("index", index).put("alias", alias).put(WRITE_INDEX, open);
+                touched.add(alias + " on " + index);
             }
         }
         if (actions.isEmpty()) {
@@ -107,14 +109,25 @@ final class Orders {
             return;
         }
         // A node that hasn't heard of it yet only turns clients away a little longer.
-        change(
-                settings,
-                rest,
-                "POST",
-                "/_aliases",
-                "{\"actions\":[" + String.join(",", actions) + "]}",
-                !open,
-                deadline);
+        String what = WRITE_INDEX + "=" + open + " for alias " + String.join(", ", touched);
+        change(settings, rest, "POST", "/_aliases", request.toString(), what, !open, deadline);
+    }
+
+    /** The indices whose {@code is_write_index} must be set to open or close an alias; empty if the alias doesn't exist. */
+    private static List<String> indicesToChange(String alias, JsonNode present, boolean open) {
+        List<String> indices = new ArrayList<>(Cluster.behind(List.of(alias), present));
+        indices.sort(Comparator.comparing(Orders::byNumbers));
+        // Indices that are closed already are left alone: an archived index may be read-only, and would reject the
+        // whole request.
+        List<String> notClosed = indices.stream()
+                .filter(index -> present.path(index)
+                        .path("aliases")
+                        .path(alias)
+                        .path(WRITE_INDEX)
+                        .asBoolean(!open))
+                .toList();
+        // After a rollover the newest index takes the writes. Closing it again confirms that every node has the change.
+        return notClosed.isEmpty() && !indices.isEmpty() ? List.of(indices.get(indices.size() - 1)) : notClosed;
     }
 
     /** The sort key that orders index names by their numbers: a rollover of {@code orders-1} makes {@code orders-000002}. */
@@ -124,8 +137,9 @@ final class Orders {
     }
 
     /**
-     * Sends a change of the cluster's state.
+     * Sends a change of the cluster's state, and logs it.
      *
+     * @param what the change, for the log
      * @param byAll true if every node must have heard of the change in time
      */
     private static void change(
@@ -134,19 +148,35 @@ final class Orders {
             String method,
             String path,
             String body,
+            String what,
             boolean byAll,
             long deadline)
             throws RestProblem {
         long left = Math.max(1, (deadline - System.nanoTime()) / 1_000_000);
-        JsonNode answer = rest.ask(
-                settings.address(),
-                method,
-                path + "?timeout=" + left + "ms&master_timeout=" + left + "ms",
-                body,
-                deadline);
+        JsonNode answer;
+        try {
+            answer = rest.ask(
+                    settings.address(),
+                    method,
+                    path + "?timeout=" + left + "ms&master_timeout=" + left + "ms",
+                    body,
+                    deadline);
+        } catch (RestProblem e) {
+            if (e.kind() != RestProblem.Kind.REFUSED) {
+                LOG.info("may have changed the cluster: {} {} {}: {}", method, path, what, e.getMessage());
+            }
+            throw e;
+        }
+        LOG.info("changed the cluster: {} {} {}", method, path, what);
         if (byAll && !answer.path("acknowledged").asBoolean()) {
             throw RestProblem.noAnswer("not every node has heard of " + method + " " + path + " in time");
         }
+    }
+
+    /** Changes settings of the cluster or of indices, and logs that. */
+    static void put(ElasticsearchSettings settings, Rest rest, String path, String body, long deadline)
+            throws RestProblem {
+        change(settings, rest, "PUT", path, body, body, false, deadline);
     }
 
     void fence(long least, Patience patience) throws EngineException {
@@ -179,7 +209,7 @@ final class Orders {
                     }
                     // A person's order gives way to the agents' own: its end would open what is behind it.
                     for (String body : now.stopped().isEmpty() ? List.<String>of() : OTHER_ORDER_ENDS) {
-                        change(settings, rest, "PUT", "/_cluster/settings", body, false, deadline);
+                        put(settings, rest, "/_cluster/settings", body, deadline);
                     }
                     forbidden = false;
                 }
@@ -187,7 +217,7 @@ final class Orders {
                     setAliases(settings, rest, false, deadline);
                     aliases = true;
                 }
-                change(settings, rest, "PUT", "/_cluster/settings", readOnly(true), true, deadline);
+                change(settings, rest, "PUT", "/_cluster/settings", readOnly(true), readOnly(true), true, deadline);
                 upkeep.compareNoMore();
                 LOG.info("fenced in {} ms", (System.nanoTime() - start) / 1_000_000);
                 return;
@@ -301,6 +331,13 @@ final class Orders {
     void promote(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
         String aim = "opening writes";
         requireElected(aim);
+        // Releasing the shards closes the aliases, so it must come first.
+        while (looks.shardsHeld()) {
+            if (System.nanoTime() - deadline >= 0) {
+                throw new EngineException(aim + ": the cluster's shards have not been started yet");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
         looks.watched().openings().begin();
         try {
             Cluster seen = looks.cluster();
@@ -342,7 +379,7 @@ final class Orders {
                     + " are open: stop their clients, set " + Cluster.READ_ONLY
                     + " to null and is_write_index of these aliases to false by hand");
         }
-        change(settings, rest, "PUT", "/_cluster/settings", readOnly(false), false, deadline);
+        put(settings, rest, "/_cluster/settings", readOnly(false), deadline);
     }
 
     private void awaitApplied(String upTo, long deadline) throws EngineException, RestProblem {

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeSet;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -56,6 +55,9 @@ final class Upkeep implements AutoCloseable {
     private volatile boolean diskFull;
     private volatile String fullestDisk = "";
     private volatile boolean closed;
+
+    /** The indices whose write block the agent has set and not yet removed. Only the upkeep thread uses it. */
+    private final TreeSet<String> blockedByAgent = new TreeSet<>();
 
     // Only the observing thread uses these.
     private long nextCheckNanos = System.nanoTime();
@@ -153,7 +155,7 @@ final class Upkeep implements AutoCloseable {
     }
 
     /** Takes in a probe, and starts a check if one is due. Called on the observing thread. */
-    void saw(Looks.Attached node, Cluster now) {
+    void saw(Looks.Attached node, Cluster now, boolean adopted) {
         addresses.keySet().retainAll(now.names().keySet());
         boolean unknown = !addresses.keySet().containsAll(now.names().keySet());
         boolean unexplained = (shardsMissing && missingShards.isEmpty()) || (diskFull && fullestDisk.isEmpty());
@@ -162,7 +164,7 @@ final class Upkeep implements AutoCloseable {
             return;
         }
         boolean elected = now.elected().equals(node.id());
-        if (elected && now.incarnation().isEmpty()) {
+        if (adopted && elected && now.incarnation().isEmpty()) {
             // It must be brought up first, on the same thread.
             return;
         }
@@ -413,7 +415,7 @@ final class Upkeep implements AutoCloseable {
 
     /**
      * Brings the cluster up after all nodes were down at once: closes it first, then lets its shards come up. Called on the observing
-     * thread of the elected node's agent.
+     * thread of the elected node's agent, and only after adoption.
      *
      * @param inService true if shards are already active: no agent has seen the cluster before, or nothing held them back. The cluster
      *     isn't closed then
@@ -426,19 +428,27 @@ final class Upkeep implements AutoCloseable {
             return;
         }
         boolean begun = run("bringing the cluster up", () -> {
+            JsonNode stored = ask(
+                    "GET",
+                    "/_cluster/settings?include_defaults=true&filter_path=*." + Cluster.INITIAL_RECOVERIES
+                            + ",transient." + Cluster.INCARNATION,
+                    "");
+            if (!setting(stored, "transient", Cluster.INCARNATION).isMissingNode()) {
+                // The probe was older than the previous attempt, and the cluster may have been promoted since.
+                return;
+            }
             if (!inService) {
                 if (now.readOnly()) {
                     // Under it nothing else could be changed, and nothing can be written while no shard is there.
-                    ask("PUT", "/_cluster/settings", Orders.readOnly(false));
+                    put("/_cluster/settings", Orders.readOnly(false));
                 }
                 Orders.setAliases(settings, rest, false, System.nanoTime() + REQUEST_NANOS);
-                turnAwayWhoWaits();
+                turnAwayWhoWaits(now);
             }
-            ask(
-                    "PUT",
+            put(
                     "/_cluster/settings",
-                    "{\"transient\":{\"" + Cluster.INCARNATION + "\":\"" + UUID.randomUUID() + "\",\""
-                            + Cluster.INITIAL_RECOVERIES + "\":" + USUAL_RECOVERIES + "}}");
+                    "{\"transient\":{\"" + Cluster.INCARNATION + "\":\"" + now.electedProcess() + "\""
+                            + recoveries(stored) + "}}");
             LOG.info(
                     "{}",
                     inService
@@ -454,16 +464,38 @@ final class Upkeep implements AutoCloseable {
      * Rejects the writes that wait for a shard; once refused, they are gone. They found their index through an alias that was open then,
      * and would be admitted as soon as the shard is there.
      */
-    private void turnAwayWhoWaits() throws RestProblem {
-        JsonNode aliases = ask("GET", aliasPath(settings), "");
-        List<String> indices = new ArrayList<>();
-        aliases.fieldNames().forEachRemaining(indices::add);
-        if (indices.isEmpty()) {
+    private void turnAwayWhoWaits(Cluster now) throws RestProblem {
+        TreeSet<String> indices = Cluster.behind(settings.aliases(), ask("GET", aliasPath(settings), ""));
+        // An operator's block must stay.
+        indices.removeAll(now.blocked().keySet());
+        blockedByAgent.addAll(indices);
+        if (blockedByAgent.isEmpty()) {
             return;
         }
-        String all = String.join(",", indices);
-        ask("PUT", "/" + all + "/_block/write", "");
-        ask("PUT", "/" + all + "/_settings", "{\"index.blocks.write\":null}");
+        String all = String.join(",", blockedByAgent);
+        put("/" + all + "/_block/write", "");
+        put("/" + all + "/_settings", "{\"index.blocks.write\":null}");
+        blockedByAgent.clear();
+    }
+
+    /** The JSON member, with a leading comma, that lets primary shards start; empty if the operator's own setting does that already. */
+    private static String recoveries(JsonNode stored) {
+        int persistent =
+                setting(stored, "persistent", Cluster.INITIAL_RECOVERIES).asInt(0);
+        if (setting(stored, "transient", Cluster.INITIAL_RECOVERIES).asInt(persistent) > 0) {
+            return "";
+        }
+        // Stored even if this node's own value would do: the next elected node may have 0 in its file.
+        int own = setting(stored, "defaults", Cluster.INITIAL_RECOVERIES).asInt(0);
+        return ",\"" + Cluster.INITIAL_RECOVERIES + "\":" + (own > 0 ? own : USUAL_RECOVERIES);
+    }
+
+    private static JsonNode setting(JsonNode stored, String kind, String name) {
+        return stored.at("/" + kind + "/" + name.replace('.', '/'));
+    }
+
+    private void put(String path, String body) throws RestProblem {
+        Orders.put(settings, rest, path, body, System.nanoTime() + REQUEST_NANOS);
     }
 
     private JsonNode ask(String method, String path, String body) throws RestProblem {

@@ -11,9 +11,4 @@ public interface EngineSettings {
     default int leastFenceBudgetMillis() {
         return 0;
     }
-
-    /** True if the engine corrects its server's settings as soon as it is open. {@code ha-agent check} then doesn't open it. */
-    default boolean changesServerOnOpen() {
-        return false;
-    }
 }

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.elasticsearch;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.time.Duration;
@@ -108,6 +109,37 @@ class BackupClusterTest {
 
         backup.documents.put("app-writes-000002", 7);
         await(seen -> seen.priority() > 0);
+    }
+
+    @Test
+    void nothingIsChangedBeforeAdoptionAndAdoptionIsNoRestart() throws EngineException {
+        backup.incarnation = "";
+        backup.activePrimaries = 0;
+        Observation before = await(seen -> has(seen.problems(), ProblemCode.ES_SHARDS_NOT_STARTED));
+        assertThat(before.state()).isEqualTo(ServerState.RUNNING);
+        assertThatThrownBy(() -> engine.promote(new Promotion(1, "", 0), () -> true, Duration.ofMillis(300)))
+                .hasMessageContaining("shards have not been started");
+        assertThat(backup.changes).isEmpty();
+
+        engine.markAdopted();
+        await(seen -> !backup.incarnation.isEmpty());
+        assertThat(engine.observe(LIMIT).instance()).isEqualTo(before.instance());
+    }
+
+    @Test
+    void closingLeavesIndicesAloneThatAreClosedAlready() throws EngineException {
+        backup.documents.put("app-writes-000002", 0);
+        backup.aliases.put("app-writes-000002", "{\"is_write_index\":true,\"index_routing\":\"a\"}");
+        engine.drain(LIMIT);
+        assertThat(backup.aliasChanges)
+                .singleElement()
+                .asString()
+                .contains("app-writes-000002", "\"is_write_index\":false", "\"index_routing\":\"a\"")
+                .doesNotContain("app-writes-1");
+    }
+
+    private static boolean has(List<Problem> problems, ProblemCode code) {
+        return problems.stream().anyMatch(problem -> problem.code() == code);
     }
 
     private void follow() throws EngineException {

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.elasticsearch;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
@@ -17,6 +18,7 @@ import org.haarbiter.words.Endpoint;
 /** A cluster of one node, which is this process: it answers what agents ask, and keeps the changes of aliases that they order. */
 final class ClusterOnPaper implements AutoCloseable {
     static final String ALIAS = "app-writes";
+    private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The number of documents of each index behind the alias. */
     final Map<String, Integer> documents = new ConcurrentSkipListMap<>();
@@ -27,6 +29,13 @@ final class ClusterOnPaper implements AutoCloseable {
     /** The bodies of the changes of aliases, oldest first. */
     final List<String> aliasChanges = new CopyOnWriteArrayList<>();
 
+    /** Every request that changes something, as path and body, oldest first. */
+    final List<String> changes = new CopyOnWriteArrayList<>();
+
+    /** The alias's definition as JSON, by index; a closed alias without properties by default. */
+    final Map<String, String> aliases = new ConcurrentSkipListMap<>();
+
+    volatile int activePrimaries = 2;
     volatile String incarnation = "first";
     private final HttpServer node;
 
@@ -42,6 +51,14 @@ final class ClusterOnPaper implements AutoCloseable {
 
     private void answer(HttpExchange exchange) throws IOException {
         String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
+        if (exchange.getRequestMethod().equals("PUT")
+                || exchange.getRequestURI().getPath().equals("/_aliases")) {
+            changes.add(exchange.getRequestURI().getPath() + " " + body);
+            incarnation = JSON.readTree(body)
+                    .path("transient")
+                    .path(Cluster.INCARNATION)
+                    .asText(incarnation);
+        }
         byte[] said = said(exchange.getRequestURI().getPath(), body).getBytes(StandardCharsets.UTF_8);
         exchange.sendResponseHeaders(200, said.length);
         exchange.getResponseBody().write(said);
@@ -54,23 +71,29 @@ final class ClusterOnPaper implements AutoCloseable {
                     + ProcessHandle.current().pid() + "}}}}";
         }
         if (path.startsWith("/_cluster/state")) {
-            return "{\"cluster_uuid\":\"uuid\",\"master_node\":\"id-1\",\"nodes\":{\"id-1\":{\"name\":\"node-1\"}}}";
+            return "{\"cluster_uuid\":\"uuid\",\"master_node\":\"id-1\",\"nodes\":{\"id-1\":{\"name\":\"node-1\",\"ephemeral_id\":\"start-1\"}}}";
         }
         if (path.equals("/_cluster/settings")) {
             return "{\"transient\":{\"" + Cluster.INCARNATION + "\":\"" + incarnation + "\"}}";
         }
         if (path.equals("/_cluster/health")) {
-            return "{\"status\":\"green\",\"active_primary_shards\":2,\"unassigned_primary_shards\":0}";
+            return "{\"status\":\"green\",\"active_primary_shards\":" + activePrimaries
+                    + ",\"unassigned_primary_shards\":0}";
         }
         if (path.startsWith("/_alias/")) {
-            return ofEach(documents, count -> "{\"aliases\":{\"" + ALIAS + "\":{\"is_write_index\":false}}}");
+            return ofEach(
+                    documents,
+                    index -> "{\"aliases\":{\"" + ALIAS + "\":"
+                            + aliases.getOrDefault(index, "{\"is_write_index\":false}") + "}}");
         }
         if (path.equals("/_aliases")) {
             aliasChanges.add(body);
             return "{\"acknowledged\":true}";
         }
         if (path.contains("/_settings/")) {
-            return ofEach(durability, now -> "{\"settings\":{\"index.translog.durability\":\"" + now + "\"}}");
+            return ofEach(
+                    durability,
+                    index -> "{\"settings\":{\"index.translog.durability\":\"" + durability.get(index) + "\"}}");
         }
         if (path.endsWith("/_count")) {
             return "{\"count\":" + documents.get(path.split("/", -1)[1]) + "}";
@@ -78,9 +101,9 @@ final class ClusterOnPaper implements AutoCloseable {
         return "{}";
     }
 
-    private static <T> String ofEach(Map<String, T> indices, Function<T, String> said) {
+    private static String ofEach(Map<String, ?> indices, Function<String, String> said) {
         return indices.entrySet().stream()
-                .map(index -> "\"" + index.getKey() + "\":" + said.apply(index.getValue()))
+                .map(index -> "\"" + index.getKey() + "\":" + said.apply(index.getKey()))
                 .collect(Collectors.joining(",", "{", "}"));
     }
 
