@@ -163,6 +163,19 @@ class ElasticsearchEngineIT {
                 demand(backup, "PUT", "/" + ROLLED_OVER, ROLLED_OVER_BODY);
                 await(engine, seen -> seen.priority() > 0);
 
+                String city = "{\"properties\":{\"address\":{\"properties\":{\"city\":{\"type\":\"keyword\"}}}}}";
+                demand(primary, "PUT", "/" + ROLLED_OVER + "/_mapping", city);
+                awaitMismatch(engine, ROLLED_OVER + " does not map field address");
+                demand(backup, "PUT", "/" + ROLLED_OVER + "/_mapping", city);
+                await(engine, seen -> seen.fitness().obstacles().isEmpty());
+                demand(primary, "PUT", "/" + ROLLED_OVER + "/_doc/lost", "{}");
+                demand(backup, "DELETE", "/" + ROLLED_OVER, "");
+                demand(backup, "PUT", "/" + ROLLED_OVER, ROLLED_OVER_BODY);
+                demand(backup, "PUT", "/" + ROLLED_OVER + "/_mapping", city);
+                awaitMismatch(engine, ROLLED_OVER + " was deleted and created again");
+                demand(primary, "DELETE", "/" + ROLLED_OVER + "/_doc/lost", "");
+                await(engine, seen -> seen.fitness().obstacles().isEmpty());
+
                 demand(
                         backup,
                         "PUT",
@@ -202,6 +215,14 @@ class ElasticsearchEngineIT {
                         .isTrue();
             }
         }
+    }
+
+    private static void awaitMismatch(Engine engine, String difference) {
+        await(
+                engine,
+                seen -> seen.fitness().obstacles().stream()
+                        .anyMatch(problem -> problem.code() == ProblemCode.ES_INDEX_MISMATCH
+                                && problem.message().contains(difference)));
     }
 
     private static String blockedIndex(String alias) {

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param uuid the cluster's permanent identity
  * @param incarnation the value that an agent wrote when the whole cluster had come up; empty if no agent has
+ * @param mismatch the stored difference from the primary; empty for none
  * @param elected the id of the elected node; empty while there is none
  * @param electedProcess the ephemeral id of the elected node, which changes with each of its starts; empty while there is none
  * @param term the term of the newest election that the node knows
@@ -27,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 record Cluster(
         String uuid,
         String incarnation,
+        String mismatch,
         String elected,
         String electedProcess,
         long term,
@@ -46,6 +48,9 @@ record Cluster(
 
     /** The setting for the incarnation. An agent sets it, and it vanishes with the last node: see {@link #INITIAL_RECOVERIES}. */
     static final String INCARNATION = "cluster.metadata.ha_arbiter.incarnation";
+
+    /** The persistent setting for a difference from the primary. It outlives the agent that found it, and an election. */
+    static final String MISMATCH = "cluster.metadata.ha_arbiter.mismatch";
 
     /**
      * The setting by which a cluster starts fenced, since no setting in {@code elasticsearch.yml} refuses writes. If it is 0 in that
@@ -69,7 +74,8 @@ record Cluster(
     }
 
     /** The request path for the cluster's settings, which the state doesn't include. */
-    static final String SETTINGS_PATH = "/_cluster/settings?local=true&flat_settings=true&filter_path=transient";
+    static final String SETTINGS_PATH =
+            "/_cluster/settings?local=true&flat_settings=true&filter_path=transient,persistent";
 
     /**
      * Reads the node's answers.
@@ -81,6 +87,9 @@ record Cluster(
         String incarnation = settings == null
                 ? before == null ? "" : before.incarnation()
                 : settings.path("transient").path(INCARNATION).asText("");
+        String mismatch = settings == null
+                ? before == null ? "" : before.mismatch()
+                : settings.path("persistent").path(MISMATCH).asText("");
         TreeMap<String, String> names = new TreeMap<>();
         state.path("nodes")
                 .properties()
@@ -116,6 +125,7 @@ record Cluster(
         return new Cluster(
                 state.path("cluster_uuid").asText(""),
                 incarnation,
+                mismatch,
                 master.equals("null") ? "" : master,
                 state.path("nodes").path(master).path("ephemeral_id").asText(""),
                 state.path("metadata").path("cluster_coordination").path("term").asLong(0),

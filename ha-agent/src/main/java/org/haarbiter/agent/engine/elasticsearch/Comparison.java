@@ -2,24 +2,28 @@ package org.haarbiter.agent.engine.elasticsearch;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.haarbiter.http.Rest;
 import org.haarbiter.http.RestProblem;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Checks whether this cluster holds the same data as the primary. It compares the indices behind the aliases, each index's document
  * count, and the contents of a sample of documents. The stream goes on meanwhile, so differences are checked again, and only lasting
- * ones count. Runs on a thread of its own.
+ * ones count. Documents are compared until they match once, and again for an index that was recreated; an {@link IndexComparison} runs
+ * until the comparison is stopped. Runs on a thread of its own.
  */
 final class Comparison {
     private static final Logger LOG = LoggerFactory.getLogger(Comparison.class);
@@ -32,6 +36,15 @@ final class Comparison {
 
     private static final long REQUEST_NANOS = 10_000_000_000L;
     private static final long AGAIN_NANOS = 500_000_000;
+
+    /** The pause between two rounds that find no difference. */
+    private static final long ROUND_NANOS = 1_000_000_000;
+
+    /** A comparison that has failed for so long is reported. */
+    private static final long FAILING_NANOS = 30_000_000_000L;
+
+    /** The length limit of a difference, in characters: it quotes names from the other cluster. */
+    private static final int LONGEST_MISMATCH = 600;
 
     /** The number of tries for a difference that the stream may still resolve; they take five seconds. */
     private static final int TRIES = 25;
@@ -46,11 +59,29 @@ final class Comparison {
     private volatile boolean stopped;
     private volatile boolean passed;
     private volatile Problem progress;
+    private final Supplier<String> stored;
+    private final IndexComparison indexComparison;
 
-    Comparison(ElasticsearchSettings settings, Rest rest, Endpoint primary) {
+    /** The confirmed difference of the indices; empty for none, and null while the stored one still counts. */
+    private volatile @Nullable String mismatch;
+
+    private volatile @Nullable Problem failure;
+
+    // Only the comparing thread uses these.
+    private boolean differed;
+    private long succeededNanos = System.nanoTime();
+
+    /**
+     * Starts comparing.
+     *
+     * @param stored returns the value of {@link Cluster#MISMATCH} as of the last probe; called from any thread
+     */
+    Comparison(ElasticsearchSettings settings, Rest rest, Endpoint primary, Supplier<String> stored) {
         this.settings = settings;
         this.rest = rest.upTo(MOST_BYTES);
         this.primary = primary;
+        this.stored = stored;
+        this.indexComparison = new IndexComparison(settings, this.rest, primary);
         this.progress = unverified("The comparison is starting.", "");
         this.thread = new Thread(this::run, "compare-with-primary");
         thread.setDaemon(true);
@@ -65,9 +96,23 @@ final class Comparison {
         return passed;
     }
 
-    /** The comparison's progress. */
-    Problem progress() {
-        return progress;
+    /** The progress of the first comparison, or why later ones fail; null if there is nothing to report. */
+    @Nullable
+    Problem status() {
+        return passed ? failure : progress;
+    }
+
+    /** What this cluster lacks of the primary's indices, mappings and aliases, as a clause; empty for nothing. */
+    String mismatch() {
+        String found = mismatch;
+        return found == null ? stored.get() : found;
+    }
+
+    /** The request body that stores a difference in the cluster's settings, or removes it if it is empty. */
+    static String storing(String difference) {
+        ObjectNode body = JSON.createObjectNode();
+        body.putObject("persistent").put(Cluster.MISMATCH, difference.isEmpty() ? null : difference);
+        return body.toString();
     }
 
     private Problem unverified(String status, String remedy) {
@@ -84,28 +129,88 @@ final class Comparison {
     }
 
     private void run() {
-        while (!stopped && !passed) {
-            String differs;
+        while (!stopped) {
+            String error;
             try {
-                differs = difference();
+                error = round();
             } catch (RestProblem e) {
-                differs = String.valueOf(e.getMessage());
+                error = String.valueOf(e.getMessage());
             } catch (RuntimeException e) {
                 LOG.error("comparing with {}: a fault in the agent itself", primary, e);
-                differs = "a fault in the agent itself: " + e;
+                error = "a fault in the agent itself: " + e;
             }
-            if (differs.isEmpty()) {
-                passed = true;
-                LOG.info(
-                        "this cluster holds what the primary at {} does, by count and {} documents an index",
-                        primary,
-                        SAMPLE);
-                return;
+            report(error);
+            LockSupport.parkNanos(passed && !differed ? ROUND_NANOS : AGAIN_NANOS);
+        }
+    }
+
+    /** Compares once. Returns why the comparison is incomplete; empty if it is complete. */
+    private String round() throws RestProblem {
+        RestProblem unread = null;
+        try {
+            indexComparison.readPrimary();
+        } catch (RestProblem e) {
+            // The primary may be dead. This cluster is still compared with what the primary last had.
+            unread = e;
+        }
+        indexComparison.readLocal();
+        publish(indexComparison.difference());
+        if (unread != null) {
+            throw unread;
+        }
+        for (String index : indexComparison.recreated()) {
+            if (difference(index).isEmpty()) {
+                indexComparison.verified(index);
             }
+        }
+        if (!passed) {
+            String differs = difference();
+            if (!differs.isEmpty() || differed) {
+                return differs.isEmpty() ? indexComparison.difference() : differs;
+            }
+            mismatch = "";
+            passed = true;
+            LOG.info(
+                    "this cluster holds what the primary at {} does, by count and {} documents an index",
+                    primary,
+                    SAMPLE);
+        }
+        List<String> tooLarge = indexComparison.tooLarge();
+        return tooLarge.isEmpty() ? "" : "the mapping of index " + tooLarge.get(0) + " is too large to compare";
+    }
+
+    /** Publishes and stores a difference once two rounds in a row have found one: the stream resolves most within that time. */
+    private void publish(String difference) {
+        boolean confirmed = differed;
+        differed = !difference.isEmpty();
+        // Before the first complete comparison, finding nothing does not disprove the stored difference.
+        if (differed ? confirmed : passed) {
+            mismatch = difference.substring(0, Math.min(difference.length(), LONGEST_MISMATCH));
+        }
+        String found = mismatch;
+        if (found != null && !found.equals(stored.get()) && !stopped) {
+            try {
+                Orders.put(settings, rest, "/_cluster/settings", storing(found), System.nanoTime() + REQUEST_NANOS);
+            } catch (RestProblem e) {
+                LOG.warn("cannot update {}: {}", Cluster.MISMATCH, e.getMessage());
+            }
+        }
+    }
+
+    private void report(String error) {
+        long nanos = System.nanoTime();
+        if (error.isEmpty()) {
+            succeededNanos = nanos;
+            failure = null;
+        } else if (!passed) {
             progress = unverified(
-                    "The last comparison failed: " + differs + ".",
+                    "The last comparison failed: " + error + ".",
                     "If this persists, fix the difference or check the stream's consumer.");
-            LockSupport.parkNanos(AGAIN_NANOS);
+        } else if (nanos - succeededNanos > FAILING_NANOS) {
+            failure = Problem.warning(
+                    ProblemCode.ES_COMPARISON_FAILING,
+                    "This cluster cannot be compared with the primary at " + primary + ": " + error + ".",
+                    "Check that this agent can reach the primary and has the privileges that elasticsearch.md lists.");
         }
     }
 

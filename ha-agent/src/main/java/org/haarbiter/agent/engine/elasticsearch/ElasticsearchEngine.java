@@ -110,8 +110,8 @@ public final class ElasticsearchEngine implements Engine {
     }
 
     @Override
-    public void settle(Duration limit) {
-        // Nothing is left for after the opening.
+    public void settle(Duration limit) throws EngineException {
+        orders.settle(deadline(limit));
     }
 
     @Override

@@ -350,7 +350,7 @@ final class Looks implements Question<Looks.Attached>, AutoCloseable {
         }
         return observation(node, now, state, detail, takesWrites, problems)
                 .withFitness(Fitness.UNKNOWN
-                        .withObstacles(upkeep.obstacles())
+                        .withObstacles(upkeep.obstacles(takesWrites))
                         .withRefusesReaders(!Collections.disjoint(served, now.unreadable())));
     }
 

@@ -48,6 +48,9 @@ final class Orders {
             "{\"persistent\":{\"" + Cluster.READ_ONLY_ALLOW_DELETE + "\":null}}",
             "{\"transient\":{\"" + Cluster.READ_ONLY_ALLOW_DELETE + "\":null}}");
 
+    /** Orders index names as rollovers create them. */
+    static final Comparator<String> OLDEST_FIRST = Comparator.comparing(Orders::byNumbers);
+
     private static final long LEAST_NANOS = 100_000_000;
 
     private final ElasticsearchSettings settings;
@@ -116,7 +119,7 @@ final class Orders {
     /** The indices whose {@code is_write_index} must be set to open or close an alias; empty if the alias doesn't exist. */
     private static List<String> indicesToChange(String alias, JsonNode present, boolean open) {
         List<String> indices = new ArrayList<>(Cluster.behind(List.of(alias), present));
-        indices.sort(Comparator.comparing(Orders::byNumbers));
+        indices.sort(OLDEST_FIRST);
         // Indices that are closed already are left alone: an archived index may be read-only, and would reject the
         // whole request.
         List<String> notClosed = indices.stream()
@@ -364,6 +367,18 @@ final class Orders {
         }
         upkeep.compareNoMore();
         looks.follows(null, true);
+    }
+
+    /** Removes the stored difference from a cluster that an operator has promoted despite it. */
+    void settle(long deadline) throws EngineException {
+        Cluster seen = looks.cluster();
+        if (seen != null && !seen.mismatch().isEmpty()) {
+            try {
+                put(settings, rest, "/_cluster/settings", Comparison.storing(""), deadline);
+            } catch (RestProblem e) {
+                throw new EngineException("removing " + Cluster.MISMATCH + ": " + e.getMessage(), e);
+            }
+        }
     }
 
     /**

@@ -50,6 +50,7 @@ final class Upkeep implements AutoCloseable {
     private volatile List<Problem> obstacles = List.of();
     private volatile List<String> figures = List.of();
     private volatile @Nullable Comparison comparison;
+    private volatile String storedMismatch = "";
     private volatile boolean shardsMissing;
     private volatile String missingShards = "";
     private volatile boolean diskFull;
@@ -93,17 +94,28 @@ final class Upkeep implements AutoCloseable {
     /** The problems that the newest check has found. */
     List<Problem> problems() {
         Comparison running = comparison;
-        if (running == null || running.passed()) {
+        Problem status = running == null ? null : running.status();
+        if (status == null) {
             return problems;
         }
         List<Problem> all = new ArrayList<>(problems);
-        all.add(running.progress());
+        all.add(status);
         return all;
     }
 
-    /** The reasons why the cluster mustn't be promoted automatically, from the newest check. */
-    List<Problem> obstacles() {
-        return obstacles;
+    /** The reasons why the cluster mustn't be promoted automatically, from the newest check and comparison. */
+    List<Problem> obstacles(boolean writable) {
+        Comparison running = comparison;
+        String mismatch = running == null ? storedMismatch : running.mismatch();
+        if (writable || mismatch.isEmpty()) {
+            return obstacles;
+        }
+        List<Problem> all = new ArrayList<>(obstacles);
+        all.add(Problem.warning(
+                ProblemCode.ES_INDEX_MISMATCH,
+                "This cluster differs from the primary and is not promoted automatically: " + mismatch + ".",
+                "Give the index the mapping, aliases and documents that it has on the primary."));
+        return all;
     }
 
     /** Figures on the indices' contents, from the newest check. */
@@ -135,14 +147,14 @@ final class Upkeep implements AutoCloseable {
         return running == null || running.passed() ? Observation.USUAL_PRIORITY : 0;
     }
 
-    /** Starts comparing this cluster with the primary, until both hold the same data. Repeating the call changes nothing. */
+    /** Starts comparing this cluster with the primary. Repeating the call changes nothing. */
     synchronized void compareWith(Endpoint primary) {
         Comparison before = comparison;
         if (before != null && before.primary().equals(primary)) {
             return;
         }
         compareNoMore();
-        comparison = new Comparison(settings, rest, primary);
+        comparison = new Comparison(settings, rest, primary, () -> storedMismatch);
     }
 
     /** Ends the comparison and drops its result, which is void once the cluster takes writes, is fenced or was restarted. */
@@ -156,6 +168,7 @@ final class Upkeep implements AutoCloseable {
 
     /** Takes in a probe, and starts a check if one is due. Called on the observing thread. */
     void saw(Looks.Attached node, Cluster now, boolean adopted) {
+        storedMismatch = now.mismatch();
         addresses.keySet().retainAll(now.names().keySet());
         boolean unknown = !addresses.keySet().containsAll(now.names().keySet());
         boolean unexplained = (shardsMissing && missingShards.isEmpty()) || (diskFull && fullestDisk.isEmpty());

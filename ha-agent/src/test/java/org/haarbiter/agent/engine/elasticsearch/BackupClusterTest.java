@@ -34,6 +34,10 @@ class BackupClusterTest {
         backup = new ClusterOnPaper();
         primary.documents.put("app-writes-1", 5_000);
         backup.documents.put("app-writes-1", 5_000);
+        startAgent();
+    }
+
+    private void startAgent() {
         engine = new ElasticsearchEngine(new ElasticsearchSettings(
                 backup.address(),
                 null,
@@ -136,6 +140,76 @@ class BackupClusterTest {
                 .asString()
                 .contains("app-writes-000002", "\"is_write_index\":false", "\"index_routing\":\"a\"")
                 .doesNotContain("app-writes-1");
+    }
+
+    @Test
+    void aRolloverOnThePrimaryOnlyBlocksPromotionUntilFixedEvenIfThePrimaryDies() throws EngineException {
+        followUntilVerified();
+        primary.fields.put("app-writes-000002", "{\"city\":{\"type\":\"keyword\"}}");
+        primary.documents.put("app-writes-000002", 0);
+        awaitMismatch("index app-writes-000002 is missing");
+
+        primary.close();
+        backup.fields.put("app-writes-000002", "{\"city\":{\"type\":\"text\"}}");
+        backup.documents.put("app-writes-000002", 0);
+        awaitMismatch("index app-writes-000002 does not map field city as keyword");
+
+        backup.fields.put("app-writes-000002", "{\"city\":{\"type\":\"keyword\"},\"more\":{\"type\":\"long\"}}");
+        assertThat(await(seen -> seen.fitness().obstacles().isEmpty() && backup.mismatch.isEmpty())
+                        .priority())
+                .isPositive();
+    }
+
+    @Test
+    void aDifferentAliasFilterIsRememberedByTheNextAgentUntilAPromotion() throws EngineException {
+        followUntilVerified();
+        primary.aliases.put("app-writes-1", "{\"filter\":{\"term\":{\"tenant\":\"a\"}}}");
+        await(seen -> !backup.mismatch.isEmpty());
+        primary.close();
+        engine.close();
+
+        startAgent();
+        assertThat(engine.observe(LIMIT).fitness().obstacles())
+                .singleElement()
+                .asString()
+                .contains("app-writes-1 has a different filter");
+        engine.promote(new Promotion(1, "", 0), () -> true, LIMIT);
+        engine.settle(LIMIT);
+        assertThat(backup.mismatch).isEmpty();
+    }
+
+    @Test
+    void aRecreatedIndexBlocksPromotionUntilItsDocumentsAreBack() throws EngineException {
+        followUntilVerified();
+        backup.documents.put("app-writes-1", 0);
+        backup.indexUuid = "second";
+        awaitMismatch("index app-writes-1 was deleted and created again");
+
+        backup.documents.put("app-writes-1", 5_000);
+        await(seen -> seen.fitness().obstacles().isEmpty());
+    }
+
+    @Test
+    void aDynamicFieldMayLandOnTheOtherSideOfARollover() throws EngineException {
+        primary.documents.put("app-writes-000002", 0);
+        backup.documents.put("app-writes-000002", 0);
+        followUntilVerified();
+        String dynamic = "{\"note\":{\"type\":\"text\",\"fields\":{\"keyword\":{\"type\":\"keyword\"}}}}";
+        primary.fields.put("app-writes-1", dynamic);
+        awaitMismatch("index app-writes-1 does not map field note as text");
+
+        backup.fields.put("app-writes-000002", dynamic);
+        await(seen -> seen.fitness().obstacles().isEmpty());
+    }
+
+    private void followUntilVerified() throws EngineException {
+        follow();
+        assertThat(await(seen -> seen.priority() > 0).fitness().obstacles()).isEmpty();
+    }
+
+    private void awaitMismatch(String difference) {
+        await(seen -> has(seen.fitness().obstacles(), ProblemCode.ES_INDEX_MISMATCH)
+                && seen.fitness().obstacles().toString().contains(difference));
     }
 
     private static boolean has(List<Problem> problems, ProblemCode code) {

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.elasticsearch;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -35,6 +36,11 @@ final class ClusterOnPaper implements AutoCloseable {
     /** The alias's definition as JSON, by index; a closed alias without properties by default. */
     final Map<String, String> aliases = new ConcurrentSkipListMap<>();
 
+    /** The {@code properties} of the mapping as JSON, by index; none by default. */
+    final Map<String, String> fields = new ConcurrentSkipListMap<>();
+
+    volatile String indexUuid = "first";
+    volatile String mismatch = "";
     volatile int activePrimaries = 2;
     volatile String incarnation = "first";
     private final HttpServer node;
@@ -54,6 +60,8 @@ final class ClusterOnPaper implements AutoCloseable {
         if (exchange.getRequestMethod().equals("PUT")
                 || exchange.getRequestURI().getPath().equals("/_aliases")) {
             changes.add(exchange.getRequestURI().getPath() + " " + body);
+            JsonNode stored = JSON.readTree(body).path("persistent").path(Cluster.MISMATCH);
+            mismatch = stored.isNull() ? "" : stored.asText(mismatch);
             incarnation = JSON.readTree(body)
                     .path("transient")
                     .path(Cluster.INCARNATION)
@@ -70,11 +78,15 @@ final class ClusterOnPaper implements AutoCloseable {
             return "{\"nodes\":{\"id-1\":{\"name\":\"node-1\",\"version\":\"8.19.0\",\"jvm\":{\"pid\":"
                     + ProcessHandle.current().pid() + "}}}}";
         }
+        if (path.startsWith("/_cluster/state/metadata/")) {
+            return "{\"metadata\":{\"indices\":" + ofEach(documents, this::metadata) + "}}";
+        }
         if (path.startsWith("/_cluster/state")) {
             return "{\"cluster_uuid\":\"uuid\",\"master_node\":\"id-1\",\"nodes\":{\"id-1\":{\"name\":\"node-1\",\"ephemeral_id\":\"start-1\"}}}";
         }
         if (path.equals("/_cluster/settings")) {
-            return "{\"transient\":{\"" + Cluster.INCARNATION + "\":\"" + incarnation + "\"}}";
+            return "{\"transient\":{\"" + Cluster.INCARNATION + "\":\"" + incarnation + "\"},\"persistent\":{\""
+                    + Cluster.MISMATCH + "\":\"" + mismatch + "\"}}";
         }
         if (path.equals("/_cluster/health")) {
             return "{\"status\":\"green\",\"active_primary_shards\":" + activePrimaries
@@ -99,6 +111,12 @@ final class ClusterOnPaper implements AutoCloseable {
             return "{\"count\":" + documents.get(path.split("/", -1)[1]) + "}";
         }
         return "{}";
+    }
+
+    private String metadata(String index) {
+        String properties = fields.getOrDefault(index, "{}");
+        return "{\"mapping_version\":" + properties.hashCode() + ",\"settings\":{\"index\":{\"uuid\":\"" + indexUuid
+                + "\"}},\"mappings\":{\"_doc\":{\"properties\":" + properties + "}}}";
     }
 
     private static String ofEach(Map<String, ?> indices, Function<String, String> said) {

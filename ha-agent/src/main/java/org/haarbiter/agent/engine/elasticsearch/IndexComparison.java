@@ -1,0 +1,294 @@
+package org.haarbiter.agent.engine.elasticsearch;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.http.Rest;
+import org.haarbiter.http.RestProblem;
+import org.haarbiter.words.Endpoint;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the indices, alias properties and mapped fields that the primary has and this cluster lacks. It remembers what the primary last
+ * had, so a difference outlives the primary and still clears when this cluster is fixed. While neither cluster's state changes, a round
+ * costs one small request to each. Confined to one thread.
+ */
+final class IndexComparison {
+    private static final long REQUEST_NANOS = 5_000_000_000L;
+
+    /** Bounds memory: no further mappings are read while so many fields are missing. */
+    private static final int MOST_MISSING_FIELDS = 5_000;
+
+    private static final List<String> ALIAS_PROPERTIES = List.of("filter", "index_routing", "search_routing");
+
+    /** The parameters that decide what a search finds. Others are ignored, since versions print different defaults for them. */
+    private static final List<String> FIELD_PARAMETERS =
+            List.of("analyzer", "search_analyzer", "normalizer", "format", "path", "index", "enabled");
+
+    /** The definitions that dynamic mapping produces by default. */
+    private static final Set<String> DYNAMIC = Set.of("object", "long", "float", "boolean", "date", "text");
+
+    /** An index behind the aliases. Elasticsearch increments {@code mappingVersion} with each change of the mapping. */
+    private record Index(String uuid, long mappingVersion, JsonNode aliases) {}
+
+    /** The indices of one cluster, by name, as of the cluster state {@code stateUuid}. */
+    private record Indices(String stateUuid, TreeMap<String, Index> byName) {}
+
+    /**
+     * The fields of the primary's index {@code there} that were not found here yet, as definitions by path. {@code conflicts} are those
+     * among them that the local index maps differently.
+     */
+    private record Missing(Index there, TreeMap<String, String> fields, TreeSet<String> conflicts) {}
+
+    private final ElasticsearchSettings settings;
+    private final Rest rest;
+    private final Endpoint primary;
+    private final TreeMap<String, Missing> missing = new TreeMap<>();
+    private final TreeSet<String> recreated = new TreeSet<>();
+    private final TreeSet<String> tooLarge = new TreeSet<>();
+
+    /** The last known UUID on each cluster of every index that the primary has. */
+    private final TreeMap<String, String> uuidsHere = new TreeMap<>();
+
+    private final TreeMap<String, String> uuidsThere = new TreeMap<>();
+    private Indices here = new Indices("", new TreeMap<>());
+    private Indices there = new Indices("", new TreeMap<>());
+
+    /** True if either cluster has changed since the missing fields were last looked for. */
+    private boolean changed;
+
+    IndexComparison(ElasticsearchSettings settings, Rest rest, Endpoint primary) {
+        this.settings = settings;
+        this.rest = rest;
+        this.primary = primary;
+    }
+
+    /** Reads what has changed on the primary. After a failure, what was known before still counts. */
+    void readPrimary() throws RestProblem {
+        Indices now = read(primary, there);
+        if (now.byName().isEmpty()) {
+            throw RestProblem.refused(404, "the primary has no index behind " + settings.aliases());
+        }
+        there = now;
+        for (Set<String> names :
+                List.of(missing.keySet(), uuidsHere.keySet(), uuidsThere.keySet(), recreated, tooLarge)) {
+            names.retainAll(now.byName().keySet());
+        }
+        noteUuids(now, uuidsThere);
+        for (Map.Entry<String, Index> index : now.byName().descendingMap().entrySet()) {
+            Missing known = missing.get(index.getKey());
+            if ((known == null || !known.there().equals(index.getValue())) && missingFields() < MOST_MISSING_FIELDS) {
+                tooLarge.remove(index.getKey());
+                TreeMap<String, String> fields = fields(primary, index.getKey());
+                missing.put(
+                        index.getKey(),
+                        new Missing(index.getValue(), fields == null ? new TreeMap<>() : fields, new TreeSet<>()));
+                changed = true;
+                // At once, so that only one whole mapping is in memory.
+                removeMapped(index.getKey(), index.getKey());
+            }
+        }
+    }
+
+    /** Reads what has changed on this cluster. */
+    void readLocal() throws RestProblem {
+        here = read(settings.address(), here);
+        noteUuids(here, uuidsHere);
+        if (!changed) {
+            return;
+        }
+        List<String> names = new ArrayList<>(here.byName().keySet());
+        names.sort(Orders.OLDEST_FIRST);
+        for (int i = 0; i < names.size(); i++) {
+            for (int mappedIn : new int[] {i, i - 1, i + 1}) {
+                if (mappedIn >= 0 && mappedIn < names.size()) {
+                    removeMapped(names.get(i), names.get(mappedIn));
+                }
+            }
+        }
+        changed = false;
+    }
+
+    /** The first difference, as a clause that names the index; empty if there is none. */
+    String difference() {
+        for (Map.Entry<String, Index> index : there.byName().entrySet()) {
+            String name = index.getKey();
+            Index local = here.byName().get(name);
+            if (local == null) {
+                return "index " + name + " is missing behind " + settings.aliases();
+            }
+            for (String alias : settings.aliases()) {
+                JsonNode wanted = index.getValue().aliases().path(alias);
+                JsonNode actual = local.aliases().path(alias);
+                if (wanted.isMissingNode()) {
+                    continue;
+                }
+                if (actual.isMissingNode()) {
+                    return "index " + name + " is missing behind [" + alias + "]";
+                }
+                for (String property : ALIAS_PROPERTIES) {
+                    if (!wanted.path(property).equals(actual.path(property))) {
+                        return "alias " + alias + " of index " + name + " has a different " + property;
+                    }
+                }
+            }
+            Missing known = missing.get(name);
+            if (known != null && !known.fields().isEmpty()) {
+                Map.Entry<String, String> field = known.fields().firstEntry();
+                return "index " + name + " does not map field " + field.getKey() + " as " + field.getValue();
+            }
+        }
+        return recreated.isEmpty()
+                ? ""
+                : "index " + recreated.first() + " was deleted and created again, and its documents do not match yet";
+    }
+
+    /** The indices that were deleted and created again on either cluster. Each is a difference until {@link #verified}. */
+    List<String> recreated() {
+        return List.copyOf(recreated);
+    }
+
+    /** Records that the documents of a recreated index match the primary's. */
+    void verified(String index) {
+        recreated.remove(index);
+    }
+
+    /** The indices whose mappings exceed the size limit of a response, and are therefore not compared. */
+    List<String> tooLarge() {
+        return List.copyOf(tooLarge);
+    }
+
+    private int missingFields() {
+        return missing.values().stream()
+                .mapToInt(index -> index.fields().size())
+                .sum();
+    }
+
+    private void noteUuids(Indices now, TreeMap<String, String> uuids) {
+        now.byName().forEach((name, index) -> {
+            if (!index.uuid().isEmpty() && there.byName().containsKey(name)) {
+                String before = uuids.put(name, index.uuid());
+                if (before != null && !before.equals(index.uuid())) {
+                    recreated.add(name);
+                    missing.remove(name);
+                }
+            }
+        });
+    }
+
+    /**
+     * Removes from the missing fields of {@code index} those that the local index {@code mappedIn} has. Two clusters never roll over
+     * at the same moment, so a dynamic field may land in the neighbouring index here, and would otherwise be missing forever.
+     */
+    private void removeMapped(String index, String mappedIn) throws RestProblem {
+        Missing known = missing.get(index);
+        if (known == null || known.fields().isEmpty()) {
+            return;
+        }
+        boolean same = index.equals(mappedIn);
+        TreeMap<String, String> local = fields(settings.address(), mappedIn);
+        if (local == null) {
+            if (same) {
+                known.fields().clear();
+            }
+            return;
+        }
+        known.fields()
+                .entrySet()
+                .removeIf(field -> field.getValue().equals(local.get(field.getKey()))
+                        && (same
+                                || (isDynamic(field, local)
+                                        && !known.conflicts().contains(field.getKey()))));
+        if (same) {
+            known.fields().keySet().stream().filter(local::containsKey).forEach(known.conflicts()::add);
+        }
+    }
+
+    private static boolean isDynamic(Map.Entry<String, String> field, TreeMap<String, String> mapping) {
+        String path = field.getKey();
+        return DYNAMIC.contains(field.getValue())
+                || (path.endsWith(".keyword") && "text".equals(mapping.get(path.substring(0, path.lastIndexOf('.')))));
+    }
+
+    private Indices read(Endpoint node, Indices before) throws RestProblem {
+        String stateUuid = get(node, "/_cluster/state/version?local=true")
+                .path("state_uuid")
+                .asText("");
+        if (!stateUuid.isEmpty() && stateUuid.equals(before.stateUuid())) {
+            return before;
+        }
+        JsonNode aliases = get(node, Upkeep.aliasPath(settings));
+        JsonNode metadata = metadata(
+                node,
+                String.join(",", settings.aliases()),
+                "metadata.indices.*.mapping_version,metadata.indices.*.settings.index.uuid");
+        TreeMap<String, Index> indices = new TreeMap<>();
+        for (String name : Cluster.behind(settings.aliases(), aliases)) {
+            JsonNode index = metadata.path(name);
+            indices.put(
+                    name,
+                    new Index(
+                            index.at("/settings/index/uuid").asText(""),
+                            index.path("mapping_version").asLong(0),
+                            aliases.path(name).path("aliases")));
+        }
+        indices.remove(settings.checkpointIndex());
+        changed |= !indices.equals(before.byName());
+        return new Indices(stateUuid, indices);
+    }
+
+    /** The definitions of an index's fields, by path; empty if the index doesn't exist, and null if its mapping is too large. */
+    private @Nullable TreeMap<String, String> fields(Endpoint node, String index) throws RestProblem {
+        TreeMap<String, String> fields = new TreeMap<>();
+        try {
+            JsonNode mapping = metadata(node, index, "metadata.indices.*.mappings")
+                    .path(index)
+                    .at("/mappings/_doc");
+            collect("", mapping, fields);
+        } catch (RestProblem e) {
+            if (e.kind() != RestProblem.Kind.TOO_LONG) {
+                throw e;
+            }
+            tooLarge.add(index);
+            return null;
+        }
+        return fields;
+    }
+
+    private static void collect(String prefix, JsonNode parent, TreeMap<String, String> fields) {
+        for (String kind : List.of("properties", "fields", "runtime")) {
+            for (Map.Entry<String, JsonNode> field : parent.path(kind).properties()) {
+                StringBuilder definition =
+                        new StringBuilder(field.getValue().path("type").asText("object"));
+                for (String parameter : FIELD_PARAMETERS) {
+                    if (field.getValue().has(parameter)) {
+                        definition
+                                .append(", ")
+                                .append(parameter)
+                                .append(' ')
+                                .append(field.getValue().get(parameter).asText());
+                    }
+                }
+                fields.put(prefix + field.getKey(), definition.toString());
+                collect(prefix + field.getKey() + ".", field.getValue(), fields);
+            }
+        }
+    }
+
+    /** Reads from the cluster state, which unlike {@code _mapping} needs no privilege beyond {@code monitor}. */
+    private JsonNode metadata(Endpoint node, String indices, String filter) throws RestProblem {
+        return get(
+                        node,
+                        "/_cluster/state/metadata/" + indices + "?local=true&ignore_unavailable=true&filter_path="
+                                + filter)
+                .at("/metadata/indices");
+    }
+
+    private JsonNode get(Endpoint node, String path) throws RestProblem {
+        return rest.ask(node, "GET", path, "", System.nanoTime() + REQUEST_NANOS);
+    }
+}
