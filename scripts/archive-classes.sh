@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the archives of classes with which masters, agents and hactl start faster: scripts/archive-classes.sh [FILE]
-# Two of three masters elect a leader on loopback, in a directory and with certificates of their own. The first leaves its classes in FILE, or
+# Three masters elect a leader on loopback, in a directory and with certificates of their own. The first leaves its classes in FILE, or
 # else where the ha-master beside this script looks for them. Without FILE, those of an agent and of hactl are made as well, where
 # they are beside this script. To be made again after each build and for each other JVM; an archive older than the build isn't used.
 # demo.sh and bench.sh make them themselves when they build, the Debian packages when they are configured.
@@ -39,9 +39,9 @@ find_program ha-master
 archive=${1:-$archive}
 limit_seconds=60
 
-# Other users of this host reach loopback. Without TLS one of them could be the third master, or give commands.
+# Other users of this host reach loopback. Without TLS one of them could pose as a master, or give commands.
 certs=$work/certs
-for what in ca "master m1 127.0.0.1" "master m2 127.0.0.1" "person viewer"; do
+for what in ca "master m1 127.0.0.1" "master m2 127.0.0.1" "master m3 127.0.0.1" "person viewer"; do
   # shellcheck disable=SC2086
   "$scripts/make-certs.sh" --dir "$certs" --days 1 --cluster archive-of-classes $what >/dev/null
 done
@@ -59,11 +59,11 @@ await() {
   done
 }
 
-# elect: starts both; 1 where a port was taken, or no one came to lead.
+# elect: starts all three; 1 where a port was taken, or no one came to lead.
 elect() {
   local port=$((20000 + RANDOM % 10000)) i
   rm -rf "${work:?}"/m*
-  for i in 1 2; do
+  for i in 1 2 3; do
     mkdir "$work/m$i"
     cat >"$work/m$i/ha-master.yaml" <<YAML
 cluster-id: archive-of-classes
@@ -81,9 +81,11 @@ YAML
   masters=()
   HA_ARBITER_ARCHIVE_TO=$work/made.jsa "$scripts/ha-master" --config "$work/m1/ha-master.yaml" >"$work/m1/log" 2>&1 &
   masters+=($!)
-  "$scripts/ha-master" --config "$work/m2/ha-master.yaml" >"$work/m2/log" 2>&1 &
-  masters+=($!)
-  await 'leading in term' "$work/m1/log" "$work/m2/log" && await 'is up' "$work/m1/log" && ask $((port + 2))
+  for i in 2 3; do
+    "$scripts/ha-master" --config "$work/m$i/ha-master.yaml" >"$work/m$i/log" 2>&1 &
+    masters+=($!)
+  done
+  await 'leading in term' "$work"/m[123]/log && await 'is up' "$work/m1/log" && ask $((port + 2))
 }
 
 # ask PORT: what the admin API needs is archived as well.

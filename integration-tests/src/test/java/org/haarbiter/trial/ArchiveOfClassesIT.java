@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The master's package starts two masters while it is installed, as the user who can read the real master's key. */
+/** The master's package starts three masters while it is installed, as the user who can read the real master's key. */
 @Tag("servers")
 class ArchiveOfClassesIT {
     private static final Pattern ADMIN_PORT = Pattern.compile("admin: \"127.0.0.1:([0-9]+)\"");

@@ -529,7 +529,7 @@ public final class MasterNode implements AutoCloseable {
     /** This master's own problems, with its name as their subject; empty if there are none. Any thread. */
     List<Problem> problems() {
         List<Problem> problems = new ArrayList<>();
-        Stream.of(audit.problem(), access.problem(), descriptors.problem(), log.diskProblem())
+        Stream.of(audit.problem(), access.problem(), descriptors.problem(), log.diskProblem(), log.emptyLogProblem())
                 .filter(Objects::nonNull)
                 .forEach(problems::add);
         TlsRenewal looking = renewal;

@@ -44,6 +44,8 @@ import org.haarbiter.wire.EndpointsAnswer;
 import org.haarbiter.wire.EndpointsRequest;
 import org.haarbiter.wire.HearingAnswer;
 import org.haarbiter.wire.HearingRequest;
+import org.haarbiter.wire.LastIndexAnswer;
+import org.haarbiter.wire.LastIndexRequest;
 import org.haarbiter.wire.LinkReader;
 import org.haarbiter.wire.LinkWriter;
 import org.haarbiter.wire.ProblemsAnswer;
@@ -71,6 +73,7 @@ public final class JraftNode implements ReplicatedLog {
     private static final int CLOSE_MILLIS = 5000;
     private static final int DISK_CHECK_MILLIS = 5000;
     private static final int ADAPT_MILLIS = 1000;
+    private static final int EMPTY_LOG_POLL_MILLIS = 50;
 
     /** The number of heartbeats that a leader sends in one election timeout. */
     private static final int HEARTBEATS = 6;
@@ -84,6 +87,7 @@ public final class JraftNode implements ReplicatedLog {
     private final RaftSettings settings;
     private final LogListener listener;
     private final PeerTransport transport;
+    private final EmptyLogGuard guard;
     private final ExecutorService requests;
     private final FixedThreadsExecutorGroup appends;
     private final ExecutorService files;
@@ -97,6 +101,7 @@ public final class JraftNode implements ReplicatedLog {
 
     private volatile @Nullable DataDirectory directory;
     private volatile @Nullable NodeImpl node;
+    private volatile boolean logOpen;
     private volatile @Nullable Endpoint leader;
     private volatile long leadingTerm = -1;
 
@@ -119,6 +124,9 @@ public final class JraftNode implements ReplicatedLog {
         this.settings = settings;
         this.listener = listener;
         this.transport = new PeerTransport(settings);
+        this.guard = new EmptyLogGuard(settings.initialMembers().stream()
+                .filter(member -> !member.equals(settings.self()))
+                .toList());
         this.requests = Executors.newFixedThreadPool(THREADS, new DefaultThreadFactory("raft-request", true));
         this.appends = DefaultFixedThreadsExecutorGroupFactory.INSTANCE.newExecutorGroup(
                 2, "raft-append", Utils.MAX_APPEND_ENTRIES_TASKS_PER_THREAD, true);
@@ -140,15 +148,62 @@ public final class JraftNode implements ReplicatedLog {
             WalRecovery.run(opened.log());
             // Before anybody is let in: a peer that calls at once would find nobody for its request.
             RaftRpcServerFactory.addRaftRequestProcessors(transport.server(), requests, null);
+            transport.server().filterVotes(guard::allowsVote);
+            transport
+                    .server()
+                    .registerProcessor(
+                            new QuestionProcessor<>(LastIndexRequest.class, request -> lastIndex(), requests));
             transport.server().bind();
             startNode(opened);
         } catch (RaftStartException | RuntimeException e) {
             close();
             throw e;
         }
+        logOpen = true;
         transport.keep(settings.initialMembers());
+        pollWhileLogIsEmpty();
         timers.scheduleWithFixedDelay(this::adaptTimeout, ADAPT_MILLIS, ADAPT_MILLIS, TimeUnit.MILLISECONDS);
         disk.start(this::checkDisk, DISK_CHECK_MILLIS);
+    }
+
+    private CompletableFuture<LastIndexAnswer> lastIndex() {
+        NodeImpl running = node;
+        return running == null || !logOpen || closed.get()
+                ? CompletableFuture.failedFuture(new IllegalStateException("the log is not open"))
+                : CompletableFuture.completedFuture(LastIndexAnswer.newBuilder()
+                        .setLastIndex(running.getLastLogIndex())
+                        .build());
+    }
+
+    /** Passes the other masters' last log indexes to the guard, and repeats until this node has an entry. */
+    private void pollWhileLogIsEmpty() {
+        NodeImpl running = node;
+        if (running == null || closed.get() || !guard.active()) {
+            return;
+        }
+        if (running.getLastLogIndex() > 0) {
+            guard.release();
+            return;
+        }
+        Duration timeout = Duration.ofMillis(2L * settings.electionTimeoutMillis());
+        for (Endpoint peer : guard.peers()) {
+            if (reaches(peer)) {
+                var unused = ask(peer, LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, timeout)
+                        .whenComplete((answer, failure) -> {
+                            if (failure == null) {
+                                guard.reported(peer, answer.getLastIndex());
+                            } else {
+                                LOG.debug("master {} did not report its last log index: {}", peer, failure.toString());
+                            }
+                        });
+            }
+        }
+        var unused = timers.schedule(this::pollWhileLogIsEmpty, EMPTY_LOG_POLL_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    /** The problem of an empty log that keeps this node from voting; null if there is none. Any thread; does not block. */
+    public @Nullable Problem emptyLogProblem() {
+        return leader == null ? guard.problem() : null;
     }
 
     /**

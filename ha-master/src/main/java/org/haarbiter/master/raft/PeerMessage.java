@@ -8,6 +8,8 @@ import org.haarbiter.wire.EndpointsAnswer;
 import org.haarbiter.wire.EndpointsRequest;
 import org.haarbiter.wire.HearingAnswer;
 import org.haarbiter.wire.HearingRequest;
+import org.haarbiter.wire.LastIndexAnswer;
+import org.haarbiter.wire.LastIndexRequest;
 import org.haarbiter.wire.ProblemsAnswer;
 import org.haarbiter.wire.ProblemsRequest;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +30,7 @@ enum PeerMessage {
     HEARING(8, HearingRequest.getDefaultInstance(), HearingAnswer.class),
     ENDPOINTS(9, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class),
     PROBLEMS(10, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class),
+    LAST_INDEX(11, LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class),
     ERROR_ANSWER(65, RpcRequests.ErrorResponse.getDefaultInstance(), null),
     VOTE_ANSWER(66, RpcRequests.RequestVoteResponse.getDefaultInstance(), null),
     APPEND_ANSWER(67, RpcRequests.AppendEntriesResponse.getDefaultInstance(), null),
@@ -37,7 +40,8 @@ enum PeerMessage {
     READ_INDEX_ANSWER(71, RpcRequests.ReadIndexResponse.getDefaultInstance(), null),
     HEARING_ANSWER(72, HearingAnswer.getDefaultInstance(), null),
     ENDPOINTS_ANSWER(73, EndpointsAnswer.getDefaultInstance(), null),
-    PROBLEMS_ANSWER(74, ProblemsAnswer.getDefaultInstance(), null);
+    PROBLEMS_ANSWER(74, ProblemsAnswer.getDefaultInstance(), null),
+    LAST_INDEX_ANSWER(75, LastIndexAnswer.getDefaultInstance(), null);
 
     private static final int FIRST_ANSWER = 65;
     private static final @Nullable PeerMessage[] BY_NUMBER = new PeerMessage[128];

@@ -36,6 +36,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
 import org.haarbiter.link.Entrance;
 import org.haarbiter.link.PortLimits;
 import org.haarbiter.time.Ticker;
@@ -78,6 +79,7 @@ final class PeerServer implements RpcServer {
             new DefaultThreadFactory("raft-append-in", true));
 
     private final LeaderGaps gaps = new LeaderGaps();
+    private volatile LongPredicate voteFilter = lastLogIndex -> true;
     private volatile boolean refusing;
     private volatile @Nullable Channel listening;
 
@@ -151,6 +153,11 @@ final class PeerServer implements RpcServer {
                         },
                         PeerTransport.HANDSHAKE_MILLIS,
                         TimeUnit.MILLISECONDS);
+    }
+
+    /** Denies votes and pre-votes to candidates whose last log index the filter rejects. The filter must not block. */
+    void filterVotes(LongPredicate filter) {
+        voteFilter = filter;
     }
 
     /** The gaps between the leader's messages. */
@@ -272,6 +279,15 @@ final class PeerServer implements RpcServer {
                 return;
             }
             Call call = new Call(this, frame.call());
+            if (frame.message() instanceof RpcRequests.RequestVoteRequest vote
+                    && !voteFilter.test(vote.getLastLogIndex())) {
+                // Term 0 leaves the candidate's term as it is.
+                call.sendResponse(RpcRequests.RequestVoteResponse.newBuilder()
+                        .setTerm(0)
+                        .setGranted(false)
+                        .build());
+                return;
+            }
             try {
                 Executor executor = frame.kind() == PeerMessage.APPEND ? appends : processor.executor();
                 executor.execute(() -> {

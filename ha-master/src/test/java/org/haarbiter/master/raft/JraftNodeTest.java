@@ -7,6 +7,7 @@ import static org.haarbiter.master.raft.RaftCluster.LIMIT;
 import static org.haarbiter.master.raft.RaftCluster.await;
 import static org.haarbiter.master.raft.RaftCluster.proposeAll;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -53,10 +54,44 @@ class JraftNodeTest {
 
     @Test
     void twoOfThreeElectALeader() throws Exception {
-        try (RaftCluster cluster = RaftCluster.of(3, root, UnaryOperator.identity())) {
+        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+            cluster.awaitAllHave(proposeAll(cluster.awaitLeader(), "founded-", 1));
+            cluster.running().forEach(Member::stop);
             cluster.get(0).start();
             cluster.get(1).start();
             proposeAll(cluster.awaitLeader(), "word-", 10);
+        }
+    }
+
+    @Test
+    void twoEmptyMembersDoNotOutvoteTheOneWithTheLog() throws Exception {
+        try (RaftCluster cluster = RaftCluster.started(3, root, s -> s.withElection(600, 300))) {
+            List<String> words = proposeAll(cluster.awaitLeader(), "word-", 3);
+            cluster.awaitAllHave(words);
+            cluster.running().forEach(Member::stop);
+            for (Member emptied : List.of(cluster.get(0), cluster.get(1))) {
+                Files.move(
+                        emptied.settings.dataDirectory(),
+                        root.resolve("lost-" + emptied.address().port()));
+                emptied.start();
+            }
+            await(
+                    "the two are connected",
+                    () -> cluster.get(0).node().reaches(cluster.get(1).address()));
+            long connected = System.nanoTime();
+            await("several election timeouts have passed", () -> {
+                assertThat(cluster.get(0).node().leader()).isNull();
+                return System.nanoTime() - connected > TimeUnit.SECONDS.toNanos(2);
+            });
+            assertThat(cluster.get(0).node().emptyLogProblem())
+                    .extracting(Problem::code)
+                    .isEqualTo(ProblemCode.MASTER_LOG_EMPTY);
+
+            cluster.get(2).start();
+
+            cluster.awaitAllHave(words);
+            cluster.get(2).stop();
+            assertThat(cluster.awaitLeader().state.words()).isEqualTo(words);
         }
     }
 
