@@ -35,6 +35,7 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Expected;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Orders;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
@@ -468,6 +469,9 @@ final class GroupReading {
             return;
         }
         problems.addAll(readiness.obstacles());
+        if (readiness.obstacles().isEmpty()) {
+            findBlockedWritesAfterFailover(adopted);
+        }
         if (!readiness.candidates().isEmpty()) {
             return;
         }
@@ -489,6 +493,31 @@ final class GroupReading {
                         .about(replica.name()));
             }
         }
+    }
+
+    /** Reports a failover that would succeed but leave the new primary without a sync replica, unless the operator has chosen a policy. */
+    private void findBlockedWritesAfterFailover(Group adopted) {
+        List<Member> replicas = reachableFollowers();
+        if (!adopted.losslessByAcknowledgements()
+                || adopted.policy().onNoAcknowledger() != OnNoAcknowledger.WAIT
+                || replicas.size() != 1
+                || !primaryIsOpen()) {
+            return;
+        }
+        // A downtime is expected to reduce redundancy, and must not raise an alert.
+        boolean expected = adopted.maintenance().downtimes().keySet().stream()
+                .anyMatch(member -> !member.equals(replicas.get(0).name()));
+        problems.add(Advice.run(
+                        "To continue without a replica after "
+                                + view.limits().waits().noAcknowledgerMillis() + " ms",
+                        "group set " + name + " --on-no-acknowledger degrade")
+                .after("Add or restore a member, or accept the wait with '--on-no-acknowledger block'.")
+                .problem(
+                        ProblemCode.NO_SYNC_REPLICA_AFTER_FAILOVER,
+                        expected ? Severity.INFO : Severity.WARNING,
+                        "After a failover to " + replicas.get(0).name()
+                                + ", no replica would be left to acknowledge its commits, so writes would wait until"
+                                + " another member is back."));
     }
 
     /** The number of replicas that have had no agent for a while. Only for a primary that doesn't wait for its replicas. */
