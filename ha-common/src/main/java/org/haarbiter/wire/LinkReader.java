@@ -169,7 +169,8 @@ public final class LinkReader {
                 new Acknowledgements(
                         (int) orUnknown("sighting.acknowledgers", message.getAcknowledgers()),
                         (int) positive("sighting.acknowledgers_required", message.getAcknowledgersRequired()),
-                        orUnknown("sighting.waiting_millis", message.getWaitingMillis())),
+                        orUnknown("sighting.waiting_millis", message.getWaitingMillis()),
+                        sentences("sighting.replica_hosts", message.getReplicaHostsList())),
                 new Sighting.Contents(
                         message.getHistoryComplete(),
                         message.getRebuilding(),

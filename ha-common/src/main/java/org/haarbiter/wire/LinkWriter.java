@@ -197,6 +197,7 @@ public final class LinkWriter {
                 .setOpenEpoch(sighting.openEpoch())
                 .setAcknowledgers(sighting.acknowledgers())
                 .setAcknowledgersRequired(sighting.acknowledgersRequired())
+                .addAllReplicaHosts(sighting.acknowledgements().replicaHosts())
                 .setWaitingMillis(sighting.waitingMillis())
                 .setHistoryComplete(sighting.historyComplete())
                 .setPriority(sighting.priority())

@@ -198,6 +198,7 @@ public record Sighting(
                 && Objects.equals(epochs, other.epochs)
                 && acknowledgers() == other.acknowledgers()
                 && acknowledgersRequired() == other.acknowledgersRequired()
+                && acknowledgements.replicaHosts().equals(other.acknowledgements.replicaHosts())
                 && Objects.equals(contents, other.contents)
                 && priority == other.priority
                 && peering.sameButForFigures(other.peering)
@@ -223,7 +224,11 @@ public record Sighting(
                 epochs,
                 waitingMillis == waitingMillis()
                         ? acknowledgements
-                        : new Acknowledgements(acknowledgers(), acknowledgersRequired(), waitingMillis),
+                        : new Acknowledgements(
+                                acknowledgers(),
+                                acknowledgersRequired(),
+                                waitingMillis,
+                                acknowledgements.replicaHosts()),
                 contents,
                 priority,
                 peering.asked(askedMillis),

@@ -64,7 +64,7 @@ class LinkCodecTest {
                 new ServerStatus(ServerState.HUNG, tooLong, "", "", "", false),
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new Sighting.Epochs(0, 0, 0, 0, 0),
-                new Acknowledgements(-1, 0, -1),
+                new Acknowledgements(-1, 0, -1, List.of("10.0.0.9", "db2")),
                 new Sighting.Contents(false, false, ""),
                 0,
                 Peering.NONE,

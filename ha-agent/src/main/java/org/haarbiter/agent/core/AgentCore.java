@@ -501,7 +501,8 @@ public final class AgentCore {
                 new Acknowledgements(
                         server.acknowledgers(),
                         steps.acknowledgersRequired(server, probes.toldNanos()),
-                        server.waitingMillis()),
+                        server.waitingMillis(),
+                        server.acknowledgements().replicaHosts()),
                 new Sighting.Contents(history.complete() && !rebuilding, rebuilding, surplus),
                 identity.electable() && !rebuilding ? server.priority() : 0,
                 promises.peering(wish, clocks.nanos()),

@@ -29,8 +29,8 @@ final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
             "state, detail, restart, agent, site, writable, source, receiving, applying, probed, heard, lag, received, applied,"
-                    + " accepted, sealed, fenced, open, attached, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
-                    + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, warning, info, unreached, refused, purged, reached, lost, empty,"
+                    + " accepted, sealed, fenced, open, attached, hosts, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
+                    + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
 
     private final String group;
@@ -66,6 +66,7 @@ final class Peer {
     private long fenced;
     private long open;
     private int attached;
+    private List<String> hosts = List.of();
     private int required;
     private long waitingMillis;
     private boolean complete = true;
@@ -84,7 +85,7 @@ final class Peer {
     private List<Problem> problems = List.of();
     private final TreeMap<String, Unreached> unreached = new TreeMap<>();
 
-    /** @param name of a member; of one node of a cluster MEMBER/NODE */
+    /** @param name of a member; of one node of a cluster MEMBER/NODE; of a clone MEMBER@HOST */
     Peer(String group, String name) {
         this(group, name, "north");
     }
@@ -97,6 +98,9 @@ final class Peer {
 
     /** The member that it speaks for, or whose node it is beside. */
     String member() {
+        if (name.contains("@")) {
+            return name.substring(0, name.indexOf('@'));
+        }
         return name.contains("/") ? name.substring(0, name.indexOf('/')) : name;
     }
 
@@ -204,6 +208,7 @@ final class Peer {
             case "accepted" -> acceptedEpoch = line.number(value, "an epoch");
             case "open" -> open = line.number(value, "an epoch");
             case "attached" -> attached = line.number(value, "a number of acknowledgers");
+            case "hosts" -> hosts = List.of(value.split(",", -1));
             case "required" -> required = line.number(value, "a number of acknowledgers");
             case "waiting" -> waitingMillis = line.millis(value, "how long commits have waited");
             case "complete" -> complete = line.yesOrNo(value, setting);
@@ -216,6 +221,8 @@ final class Peer {
             case "unsupported" ->
                 obstacles = List.of(Problem.critical(
                         ProblemCode.SERVER_MODE_UNSUPPORTED, value.replace('_', ' '), "Stop this agent."));
+            case "full" ->
+                problems = List.of(Problem.warning(ProblemCode.DISK_FULL, "The disk of " + value + " is full.", ""));
             case "warning" -> problems = problems(Severity.WARNING, value);
             case "info" -> problems = problems(Severity.INFO, value);
             case "unreached" -> unreached(value, Unreached.away("connection refused"));
@@ -320,7 +327,7 @@ final class Peer {
                                     case STREAM_OFFSETS -> "elasticsearch";
                                 },
                                 kind,
-                                address(member())),
+                                address(name.contains("@") ? name.substring(name.indexOf('@') + 1) : member())),
                         new ServerStatus(
                                 state,
                                 detail,
@@ -337,7 +344,7 @@ final class Peer {
                                 lagMillis,
                                 sourceLost ? -1 : sourceHeardMillis),
                         new Sighting.Epochs(acceptedTerm, acceptedEpoch, sealed, fenced, open),
-                        new Acknowledgements(attached, required, waitingMillis),
+                        new Acknowledgements(attached, required, waitingMillis, hosts),
                         new Sighting.Contents(complete, rebuilding, surplus),
                         priority,
                         peering(),

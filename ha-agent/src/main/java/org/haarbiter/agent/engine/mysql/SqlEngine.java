@@ -121,6 +121,12 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** The newest replication state, which commands use too; null until this process has reported one. */
     private volatile @Nullable Replication replication;
 
+    /** See {@link Acknowledgements#replicaHosts}. */
+    private volatile List<String> replicaHosts = List.of();
+
+    /** The number of semi-sync replicas when {@link #replicaHosts} was read. Confined to the thread that reads it. */
+    private int replicaHostsCount;
+
     /** The problems that the keeper thread has found in the settings. */
     private volatile List<Problem> checked = List.of();
 
@@ -964,7 +970,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                         new Acknowledgements(
                                 now == null ? -1 : now.semiSync().acknowledgers(),
                                 now == null ? 0 : now.semiSync().acknowledgersRequired(),
-                                waitingMillis),
+                                waitingMillis,
+                                replicaHosts),
                         now != null && now.semiSync().acknowledging(),
                         problems)
                 .withFitness(SourceRefusal.fitness(answer, now, fitness, lostMillis()))
@@ -1055,6 +1062,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             if (!replacing()) {
                 others.look(server, deadline);
             }
+            readReplicaHosts(server, deadline);
         } catch (SqlProblem e) {
             if (e.kind() != SqlProblem.Kind.REFUSED) {
                 throw e;
@@ -1062,6 +1070,32 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             // Mostly a privilege is missing, which the check of the settings tells.
             LOG.debug("looking at binary logs and channels", e);
         }
+    }
+
+    /** Reads the hosts only after the number of semi-sync replicas has changed, since the query is slow with thousands of clients. */
+    private void readReplicaHosts(ServerProcess server, long deadline) throws SqlProblem {
+        Replication now = replication;
+        int count = now == null ? 0 : Math.max(0, now.semiSync().acknowledgers());
+        if (count == replicaHostsCount) {
+            return;
+        }
+        List<String> hosts = new ArrayList<>();
+        if (count > 0) {
+            String select = this instanceof MariadbEngine
+                    ? "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND"
+                    : "SELECT PROCESSLIST_HOST FROM performance_schema.threads WHERE PROCESSLIST_COMMAND";
+            Rows rows = judging.run(
+                            server,
+                            select + " LIKE 'Binlog Dump%' ORDER BY 1 LIMIT " + Acknowledgements.MAX_HOSTS,
+                            deadline)
+                    .get(0);
+            for (int i = 0; i < rows.size(); i++) {
+                // MariaDB appends the client's ephemeral port.
+                hosts.add(this instanceof MariadbEngine ? rows.text(i, 0).replaceFirst(":\\d+$", "") : rows.text(i, 0));
+            }
+        }
+        replicaHosts = List.copyOf(hosts);
+        replicaHostsCount = count;
     }
 
     /** Notes that, from now on, commits wait for as many acknowledgements as this agent has set. */
