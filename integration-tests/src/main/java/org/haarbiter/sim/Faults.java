@@ -56,6 +56,28 @@ final class Faults {
         }
     }
 
+    /** Cuts a primary off from its replicas until the network heals, while the masters reach all of them. */
+    void isolatePrimary(Chance own, long end) {
+        world.checksConnectivity = true;
+        SimGroup group = world.groups.get(own.below(world.groups.size()));
+        boolean resets = own.percent(50);
+        world.timeline.after(own.millis(2_000, (int) (end / 2_000_000)), () -> {
+            Group committed = world.committed(group);
+            if (committed == null) {
+                return;
+            }
+            String primary = committed.primary();
+            world.count("fault-primary-isolated");
+            world.timeline.note(primary + " is cut off from its replicas");
+            for (SimServer other : group.servers) {
+                if (!other.name.equals(primary)) {
+                    world.network.cut(primary, other.name, resets);
+                    world.network.cut(other.name, primary, resets);
+                }
+            }
+        });
+    }
+
     /** A site is lost while groups move and others have faults of their own, and leader after leader dies in the middle of it. */
     void storm(long end) {
         int endMillis = (int) (end / 1_000_000);

@@ -6,6 +6,9 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Observation;
@@ -18,6 +21,7 @@ import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
+import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -1059,6 +1063,14 @@ final class SimServer extends SimProcess {
         return text.toString();
     }
 
+    /** The source, if the agent's connectivity check would fail. Only in seeds with {@link Faults#isolatePrimary}. */
+    private SortedMap<String, Unreached> unreached() {
+        SimServer from = group.world.checksConnectivity ? group.at(source) : null;
+        return from != null && (network.cut(name, from.name) || network.cut(from.name, name))
+                ? new TreeMap<>(Map.of(from.name, Unreached.away("the connection timed out")))
+                : Collections.emptySortedMap();
+    }
+
     /** The observation that the server gives now, if it runs. */
     Observation look() {
         Observation seen = new Observation(
@@ -1091,7 +1103,7 @@ final class SimServer extends SimProcess {
                                 ? List.of(Problem.warning(
                                         ProblemCode.APPLIER_ERROR, "The applier thread stopped with error 1062.", ""))
                                 : List.of(),
-                        Collections.emptySortedMap(),
+                        unreached(),
                         "",
                         mysql() ? -1 : lostMillis,
                         redis() && log.isEmpty()),

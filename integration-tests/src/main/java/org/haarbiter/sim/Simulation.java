@@ -25,6 +25,11 @@ public final class Simulation {
 
     static final int PROBE_FAULTS_STEP = 10;
 
+    /** Every twentieth seed, starting with this one, also cuts a primary off from its replicas. */
+    private static final int ISOLATION_FIRST_SEED = 17;
+
+    private static final int ISOLATION_STEP = 20;
+
     private static final long SECOND = 1_000_000_000L;
     private static final long PATIENCE = 8 * SECOND;
 
@@ -84,7 +89,7 @@ public final class Simulation {
         String invariant = null;
         String sentence = "";
         try {
-            play(world, chance, fleet > 0);
+            play(world, chance, fleet > 0, seed % ISOLATION_STEP == ISOLATION_FIRST_SEED);
         } catch (Truth.Violation e) {
             invariant = e.invariant;
             sentence = String.valueOf(e.getMessage());
@@ -137,13 +142,16 @@ public final class Simulation {
                         Drills.KILL);
     }
 
-    private static void play(World world, Chance chance, boolean storm) {
+    private static void play(World world, Chance chance, boolean storm, boolean isolation) {
         Faults faults = new Faults(world, chance.split("faults"));
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
         faults.untidy(chance.split("untidy"), safety);
         if (world.shape.probeFaults()) {
             new ProbeFaults(world, faults, chance.split("probe-faults")).start();
+        }
+        if (isolation) {
+            faults.isolatePrimary(chance.split("isolation"), safety);
         }
         if (storm) {
             faults.storm(safety);

@@ -190,6 +190,7 @@ final class Truth {
     private void inTurn(SwitchEntries.SwitchStarted started) {
         boolean limited = started.trigger() == Trigger.PRIMARY_DEAD
                 || started.trigger() == Trigger.PRIMARY_HUNG
+                || started.trigger() == Trigger.PRIMARY_ISOLATED
                 || started.trigger() == Trigger.PRIMARY_SILENT;
         long recently = world.timeline.now() - TURN_NANOS;
         long others = groups.entrySet().stream()

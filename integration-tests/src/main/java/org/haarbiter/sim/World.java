@@ -65,6 +65,10 @@ final class World {
     final List<SimMaster> masters = new ArrayList<>();
     final List<SimGroup> groups = new ArrayList<>();
     final TreeMap<String, Long> counts = new TreeMap<>();
+
+    /** Whether agents report a source that they cannot connect to. */
+    boolean checksConnectivity;
+
     final TreeMap<String, String> sites = new TreeMap<>();
     private final Chance recovery;
     long writes;

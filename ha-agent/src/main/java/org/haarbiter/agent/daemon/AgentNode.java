@@ -297,6 +297,9 @@ public final class AgentNode implements AutoCloseable {
     }
 
     private Sighting lastWord(Sighting sighting) {
+        if (sighting.positionKind().ofTransactions()) {
+            sources.observed(sighting.replication());
+        }
         return withLinkProblems(sighting.withGuard(supervision.guard())
                 .withFitness(sighting.fitness().withUnreached(sources.unreached())));
     }

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.Executors;
@@ -13,6 +14,7 @@ import java.util.function.BiFunction;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Goal;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -38,6 +40,9 @@ final class SourceTrials implements AutoCloseable {
 
     private static final int MOST_BY_CHANCE = 1;
 
+    /** How long a source may send nothing before it counts as silent. It sends five heartbeats a second. */
+    private static final long SILENT_MILLIS = 1_000;
+
     private record Trial(Endpoint server, long dueNanos, int failures) {}
 
     private final BiFunction<Endpoint, Duration, @Nullable Unreached> engine;
@@ -45,6 +50,13 @@ final class SourceTrials implements AutoCloseable {
     private final ScheduledExecutorService thread;
     private volatile SortedMap<String, Endpoint> wanted = Collections.emptySortedMap();
     private volatile SortedMap<String, Unreached> unreached = Collections.emptySortedMap();
+
+    private volatile @Nullable Endpoint silentSource;
+
+    /** The silent source at the previous turn, and for how many turns it has been silent. Only the trials' thread uses them. */
+    private @Nullable Endpoint previousSilentSource;
+
+    private long silentTurns;
 
     /** The newest term of a leader that has answered. Written by the thread that hears answers. */
     private long term;
@@ -82,6 +94,14 @@ final class SourceTrials implements AutoCloseable {
         }
     }
 
+    /**
+     * Takes the replication status of a MySQL or MariaDB server. A source that falls silent is tried ahead of schedule, since a
+     * failover from an isolated primary waits for the result. Any thread.
+     */
+    void observed(ReplicationStatus status) {
+        silentSource = !status.receiving() || status.sourceHeardMillis() >= SILENT_MILLIS ? status.source() : null;
+    }
+
     /** The members that can't be followed from here, by name, with the reason. Any thread. */
     SortedMap<String, Unreached> unreached() {
         return unreached;
@@ -93,12 +113,17 @@ final class SourceTrials implements AutoCloseable {
             SortedMap<String, Endpoint> members = wanted;
             trials.keySet().retainAll(members.keySet());
             TreeMap<String, Unreached> found = new TreeMap<>(unreached);
+            Endpoint silent = silentSource;
+            silentTurns = Objects.equals(silent, previousSilentSource) ? silentTurns + 1 : 1;
+            previousSilentSource = silent;
+            // Once for each silence, and not for the short one of a switch.
+            Endpoint urgent = silentTurns == 2 ? silent : null;
             members.forEach((member, server) -> {
                 Trial last = trials.get(member);
                 if (last == null || !last.server().equals(server)) {
                     trials.put(member, new Trial(server, ticker.nanos() + FIRST_NANOS, 0));
                     found.remove(member);
-                } else if (ticker.nanos() - last.dueNanos() >= 0) {
+                } else if (ticker.nanos() - last.dueNanos() >= 0 || (server.equals(urgent) && last.failures() == 0)) {
                     tryOut(member, last, found);
                 }
             });

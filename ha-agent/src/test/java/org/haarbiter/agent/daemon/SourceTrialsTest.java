@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.PeerList;
+import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -60,6 +61,21 @@ class SourceTrialsTest {
         pass(30);
         assertThat(tried).hasSize(4);
         assertThat(trials.unreached()).isEmpty();
+    }
+
+    @Test
+    void aSilentSourceIsTriedOnceAheadOfSchedule() {
+        told(1, Map.of("b", B, "c", C));
+        trials.observed(new ReplicationStatus(B, true, true, "", "", 0, 200));
+        pass(10);
+        tried.clear();
+        trials.observed(new ReplicationStatus(B, true, true, "", "", 0, 1_500));
+        pass(1);
+        assertThat(tried).isEmpty();
+        pass(1);
+        assertThat(tried).containsExactly(B);
+        pass(10);
+        assertThat(tried).containsExactly(B);
     }
 
     @Test

@@ -83,6 +83,10 @@ public final class Suitability {
             if (other.equals(name) || last == null || !view.fresh(other)) {
                 continue;
             }
+            if (other.equals(view.adopted().primary()) && cutOffFromPrimary(view, name)) {
+                // What matters then is whether the other replicas can connect to it.
+                continue;
+            }
             Unreached found = last.sighting().fitness().unreached().get(name);
             boolean tried = view.in(ServerState.RUNNING, other)
                     && view.nowNanos() - last.since().stateNanos() >= TRIED_NANOS;
@@ -92,6 +96,15 @@ public final class Suitability {
             reason = found == null ? reason : found;
         }
         return reason;
+    }
+
+    /** True if the member is one of several replicas, and its agent cannot connect to the primary's server. */
+    private static boolean cutOffFromPrimary(View view, String name) {
+        Heard last = view.heard().get(name);
+        Unreached why = last == null
+                ? null
+                : last.sighting().fitness().unreached().get(view.adopted().primary());
+        return why != null && !why.refused() && view.adopted().followers().size() > 1;
     }
 
     /**

@@ -60,7 +60,8 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
     /** Judges an adopted group. Same view, same answer. */
     public static Readiness of(View view) {
         Group group = view.adopted();
-        boolean open = PlannedSwitch.primaryIsWell(view, group);
+        // A replica is not at fault for receiving nothing from an isolated primary.
+        boolean open = PlannedSwitch.primaryIsWell(view, group) && !IsolatedPrimaryRule.isolated(view);
         List<String> candidates = new ArrayList<>();
         List<String> unfit = new ArrayList<>();
         for (Member follower : group.followers()) {

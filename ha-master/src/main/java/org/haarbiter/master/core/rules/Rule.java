@@ -64,6 +64,9 @@ public enum Rule {
     PRIMARY_SILENT(
             "When neither the masters nor its replicas hear of the primary any more, a replica takes over.",
             Silence::check),
+    PRIMARY_ISOLATED(
+            "When commits wait because no replica can connect to the primary, a replica takes over, provided that the failover is lossless and another replica can acknowledge.",
+            IsolatedPrimaryRule::check),
     SWITCH_SCHEDULED(
             "A planned switch that a person has scheduled is made when its time has come, or given up where it can't be made within ten minutes of it.",
             PlannedSwitch::scheduled),

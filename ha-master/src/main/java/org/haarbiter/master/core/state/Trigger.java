@@ -12,6 +12,8 @@ public enum Trigger {
     PRIMARY_RESET,
     /** Nothing is heard of the primary, neither by the masters nor by its replicas. */
     PRIMARY_SILENT,
+    /** The primary is healthy, but its commits wait because no replica can connect to it. */
+    PRIMARY_ISOLATED,
     /** The chosen candidate was lost before it opened. */
     CANDIDATE_LOST,
     /** The primary of a planned switch was lost while it was drained. */
@@ -25,6 +27,7 @@ public enum Trigger {
                 || this == PRIMARY_HUNG
                 || this == PRIMARY_RESET
                 || this == PRIMARY_SILENT
+                || this == PRIMARY_ISOLATED
                 || this == DRAIN_LOST;
     }
 }
