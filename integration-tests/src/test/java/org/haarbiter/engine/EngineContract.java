@@ -400,6 +400,13 @@ abstract class EngineContract<S extends DatabaseServer> {
                 return seen.state() == ServerState.REFUSING;
             });
             assertThat(full.detail()).contains(connectionsSetting() + " is 20");
+            // An agent that starts now names the limit too, whether or not it gets a connection.
+            try (Seat<S> late = seat(seat.server, Account.AGENT.password())) {
+                late.await("the limit as the cause", seen -> {
+                    connectOneMore(seat, clients);
+                    return seen.state() == ServerState.REFUSING && seen.detail().contains(connectionsSetting());
+                });
+            }
         } finally {
             for (Clients.Client client : clients) {
                 client.close();

@@ -529,6 +529,25 @@ class RedisEngineIT extends RedisContract {
     }
 
     @Test
+    void anAgentThatStartsAtMaxclientsNamesTheLimitOverTls() throws Exception {
+        Files.createDirectories(work.resolve("tls"));
+        TestAuthority authority = new TestAuthority(work.resolve("tls"), "redis");
+        RedisServer server = encrypted(authority);
+        Endpoint address =
+                new Endpoint(server.address().host(), server.address().port() + 1);
+        TlsSettings tls = authority.issue("agent", "EC", "ip:127.0.0.1");
+        try (Jedis only = server.connect(Account.ROOT)) {
+            only.configSet("maxclients", "1");
+            seats.add(seat(
+                    server,
+                    new RedisEngine(settings(server, address, Account.AGENT.password(), server.socket(), tls))));
+            assertThat(seats.get(0).awaitState(ServerState.REFUSING).detail()).contains("raise maxclients");
+            only.configSet("maxclients", "100");
+        }
+        seats.get(0).awaitState(ServerState.RUNNING);
+    }
+
+    @Test
     void theAgentsConnectionsCanBeEncrypted() throws Exception {
         Files.createDirectories(work.resolve("tls"));
         TestAuthority authority = new TestAuthority(work.resolve("tls"), "redis");

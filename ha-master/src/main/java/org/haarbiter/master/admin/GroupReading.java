@@ -1007,6 +1007,13 @@ final class GroupReading {
 
     /** Describes a server that its agent hasn't reached. The agent runs, so nobody needs to look for it. */
     private static Problem unreached(Sighting speechless) {
+        if (speechless.state() == ServerState.REFUSING) {
+            return Problem.warning(
+                    ProblemCode.SERVER_REJECTS_CLIENTS,
+                    Problem.sentence(
+                            "The server has rejected its agent since the agent started: " + speechless.detail()),
+                    "Remove the cause. The agent connects automatically.");
+        }
         return Problem.warning(
                 ProblemCode.AGENT_NOT_CONNECTED,
                 Problem.sentence("The agent has not connected to its server since it started: " + speechless.detail()),

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
 import java.net.ConnectException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -38,6 +39,10 @@ final class Looks implements Question<Attached> {
 
     private static final int LINK_DOWN_SECONDS = 5;
     private static final Pattern PROGRAM = Pattern.compile("(redis|valkey).*server.*");
+    private static final int ERROR_BYTES = 128;
+
+    /** How long to wait for the error of a server at {@code maxclients}. Any other server sends nothing. */
+    private static final long ERROR_NANOS = 50_000_000;
 
     static final List<String[]> LOOK = List.<String[]>of(ServerInfo.COMMAND, LiveSettings.COMMAND);
 
@@ -126,6 +131,7 @@ final class Looks implements Question<Attached> {
                                 : "nobody listens at " + settings.address() + " (" + e.getMessage()
                                         + "): start the server");
             } catch (IOException e) {
+                checkConnectionLimit(deadlineNanos);
                 throw Unanswered.unreachable("can't connect to " + settings.address() + ": " + e.getMessage());
             }
             probe = link;
@@ -133,6 +139,34 @@ final class Looks implements Question<Attached> {
         if (!link.ready()) {
             login(link, deadlineNanos);
         }
+    }
+
+    /**
+     * Throws if the server is at {@code maxclients}. Its TLS port then closes connections before the handshake, without a reason. Its
+     * Unix socket sends the error unasked.
+     */
+    private void checkConnectionLimit(long deadlineNanos) throws Unanswered {
+        Path socket = settings.socket();
+        if (socket == null || settings.tls() == null) {
+            return;
+        }
+        try (UnixSocket peer = UnixSocket.connect(socket)) {
+            byte[] bytes = new byte[ERROR_BYTES];
+            long now = System.nanoTime();
+            int count = peer.read(bytes, 0, bytes.length, now + Math.min(ERROR_NANOS, deadlineNanos - now));
+            String error = new String(bytes, 0, count, StandardCharsets.UTF_8).strip();
+            if (error.startsWith("-ERR max number of clients")) {
+                throw atConnectionLimit(error.substring(1));
+            }
+        } catch (IOException e) {
+            LOG.debug("checking at {} whether the server is at maxclients: {}", socket, e.toString());
+        }
+    }
+
+    private static Unanswered atConnectionLimit(String error) {
+        return Unanswered.loginRefused(
+                ServerState.REFUSING,
+                "it turns new connections away, the agent's too (" + error + "): raise maxclients");
     }
 
     private void login(Link link, long deadlineNanos) throws Unanswered {
@@ -143,9 +177,7 @@ final class Looks implements Question<Attached> {
                 throw unanswered(e);
             }
             throw e.tooManyClients()
-                    ? Unanswered.loginRefused(
-                            ServerState.REFUSING,
-                            "it turns new connections away, the agent's too (" + e.getMessage() + "): raise maxclients")
+                    ? atConnectionLimit(String.valueOf(e.getMessage()))
                     : Unanswered.loginRefused(
                             ServerState.UNKNOWN,
                             "the agent can't log in as " + settings.agent().user() + " (" + e.code()

@@ -19,7 +19,11 @@ final class Silence {
         if (!view.silent(primary)) {
             return new Pass(primary + " is heard of");
         }
-        String cause = "nothing heard of " + primary + " for " + view.silentNanos(primary) / 1_000_000 + " ms";
+        Sighting unconnected = view.said().speechless().get(primary);
+        String cause = "nothing heard of " + primary + " for " + view.silentNanos(primary) / 1_000_000 + " ms"
+                + (unconnected == null
+                        ? ""
+                        : " (its agent runs, but cannot query the server: " + unconnected.detail() + ")");
         String asked = view.askedPeer();
         if (asked != null) {
             return new Hold(cause + "; but its agent is there and writes go on by its peers' permission, that of "
@@ -51,9 +55,10 @@ final class Silence {
                 continue;
             }
             if (group.durability() != Durability.LOSSLESS) {
-                return new Hold(
-                        cause + "; but replica " + follower.name()
-                                + " still hears its server, so its agent is gone or cut off and the server may be taking writes");
+                return new Hold(cause + "; but replica " + follower.name()
+                        + " still hears its server, so "
+                        + (unconnected == null ? "its agent is gone or cut off and " : "")
+                        + "the server may be taking writes");
             }
             // A cut-off agent fences its server when the lease ends, and then no new write arrives. Where writes
             // still arrive after that, the agent is dead and the server is well.
