@@ -25,6 +25,7 @@ import org.haarbiter.agent.engine.redis.RedisEngine;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.agent.engine.setup.ServerLimits;
 import org.haarbiter.lab.Account;
+import org.haarbiter.lab.Privileges;
 import org.haarbiter.lab.RedisServer;
 import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
@@ -593,6 +594,37 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         replica.server.restart();
         replica.await("another instance", seen -> !seen.instance().equals(before.instance()));
         return replica.awaitState(ServerState.RUNNING);
+    }
+
+    @Test
+    void aDiskThatIsTooFullForAFullResyncIsNamed() throws Exception {
+        Privileges.assumeMounts("mount a small tmpfs");
+        seats(2);
+        Seat<RedisServer> primary = seats.get(0);
+        Seat<RedisServer> replica = seats.get(1);
+        primary.engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
+        primary.server.configure("rdbcompression", "no");
+        try (Jedis root = primary.server.connect(Account.ROOT)) {
+            root.set("large", "x".repeat(8 << 20));
+        }
+        String directory = replica.server.dataDir().toString();
+        assertThat(succeeds("mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", directory))
+                .isTrue();
+        try {
+            replica.server.restart();
+            replica.server.awaitReady(Seat.LIMIT);
+            replica.awaitState(ServerState.RUNNING);
+            replica.engine.follow(new Following(primary.server.address(), true), Seat.LIMIT);
+            Observation full = replica.await(
+                    "a full disk",
+                    seen -> seen.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.DISK_FULL));
+            assertThat(full.problems()).singleElement().asString().contains(directory, "full resync");
+            assertThat(succeeds("mount", "-o", "remount,size=32m", directory)).isTrue();
+            assertThat(replica.await("applying", Observation::applying).problems())
+                    .isEmpty();
+        } finally {
+            assertThat(succeeds("umount", "--lazy", directory)).isTrue();
+        }
     }
 
     /** The position alone would have it go on where it was: whatever differs would stay. */

@@ -67,6 +67,8 @@ final class GroupReading {
      */
     private static final long LAGGING_MILLIS = 10_000;
 
+    private static final String FREE_DISK_SPACE = "Free space on its full disk first.";
+
     /**
      * The wait before replicas without an agent are reported. With its usual settings a Redis primary still counts a lost replica for
      * half this time.
@@ -1164,6 +1166,8 @@ final class GroupReading {
         String primary = adopted.primary();
         String address = adopted.primaryMember().address().toString();
         String source = s.source() == null ? "none" : s.source().toString();
+        // The agent's problem names the cause; advice to check the network or the applier would mislead.
+        boolean diskFull = s.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.DISK_FULL);
         if (!source.equals(address)) {
             found.add(Problem.warning(
                     ProblemCode.WRONG_REPLICATION_SOURCE,
@@ -1176,15 +1180,19 @@ final class GroupReading {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_RECEIVER_STOPPED,
                     "The replica receives nothing from " + primary + ".",
-                    "Check its replication status for network, account or purged-log errors."));
+                    diskFull
+                            ? FREE_DISK_SPACE
+                            : "Check its replication status for network, account or purged-log errors."));
         }
         if (!s.applying()) {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_APPLIER_STOPPED,
                     "The replica does not apply what it has received.",
-                    adopted.positionKind().ofTransactions()
-                            ? "Check its replication status for an error. If there is none, run: START REPLICA SQL_THREAD"
-                            : "Check its replication status for the error."));
+                    diskFull
+                            ? FREE_DISK_SPACE
+                            : adopted.positionKind().ofTransactions()
+                                    ? "Check its replication status for an error. If there is none, run: START REPLICA SQL_THREAD"
+                                    : "Check its replication status for the error."));
         } else if (s.lagMillis() >= LAGGING_MILLIS) {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_LAG_HIGH,

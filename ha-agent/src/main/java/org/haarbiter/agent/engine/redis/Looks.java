@@ -307,6 +307,7 @@ final class Looks implements Question<Attached> {
         if (clocked) {
             clock.saw(info, System.nanoTime());
             failures.saw(info);
+            upkeep.sawReplication(info);
             turnedAway.saw(info.clients().refused());
         }
         boolean drained = live != null && live.drained();
@@ -317,7 +318,10 @@ final class Looks implements Question<Attached> {
                             + " (must be 1). An interrupted switchover left this value.",
                     "Run CONFIG SET repl-ping-replica-period 1 on this server."));
         }
-        if (info.source() != null
+        Problem diskFull = upkeep.resyncDiskFull();
+        if (diskFull != null) {
+            problems.add(diskFull);
+        } else if (info.source() != null
                 && !info.link().up()
                 && !info.syncing()
                 && info.link().downSeconds() >= LINK_DOWN_SECONDS) {

@@ -48,6 +48,7 @@ record ServerInfo(
      * @param downSeconds the time since the connection ended; -1 if it is up or never was
      * @param failedChanges the source's changes that failed here since the start, so that the server lacks them; always 0 before Redis
      *     7.0
+     * @param inputBytes all replication input since the start, snapshots included
      */
     record SourceLink(
             boolean up,
@@ -56,7 +57,8 @@ record ServerInfo(
             long downSeconds,
             long failedChanges,
             long copiedBytes,
-            long copyBytes) {}
+            long copyBytes,
+            long inputBytes) {}
 
     /**
      * The server's role.
@@ -199,7 +201,8 @@ record ServerInfo(
                         f.number("master_link_down_since_seconds", -1),
                         primary ? 0 : f.number("unexpected_error_replies", 0),
                         f.number("master_sync_read_bytes", 0),
-                        f.number("master_sync_total_bytes", -1)),
+                        f.number("master_sync_total_bytes", -1),
+                        f.number("total_net_repl_input_bytes", 0)),
                 new History(
                         processed,
                         f.text("master_replid"),

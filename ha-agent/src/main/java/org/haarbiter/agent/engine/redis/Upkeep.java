@@ -1,8 +1,10 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
@@ -32,6 +34,8 @@ final class Upkeep implements AutoCloseable {
     /** Lists of clients take a thousandth of the server's time at most. */
     private static final long LIST_SHARE = 1_000;
 
+    private static final String[] RESYNC_SETTINGS = {"CONFIG", "GET", "dir", "repl-diskless-load"};
+
     private final RedisSettings settings;
     private final Links links;
     private final Supplier<@Nullable Attached> attached;
@@ -40,7 +44,9 @@ final class Upkeep implements AutoCloseable {
     private final Keeping keeping;
     private final @Nullable DiskCanary canary;
     private final AccountDigests accounts = new AccountDigests();
+    private final ResyncSpaceCheck resyncSpace = new ResyncSpaceCheck();
     private final Thread thread;
+    private volatile @Nullable Problem resyncDiskFull;
     private volatile Checks.Found checked = Checks.Found.NOTHING;
     private volatile boolean canaryStarted;
     private volatile boolean answering;
@@ -62,7 +68,7 @@ final class Upkeep implements AutoCloseable {
     /**
      * Creates the upkeep, which does nothing before {@link #start}.
      *
-     * @param lines the connections to keep open
+     * @param lines the connections to keep open: that for fencing, then that for other commands
      */
     Upkeep(
             RedisSettings settings,
@@ -147,6 +153,35 @@ final class Upkeep implements AutoCloseable {
         }
     }
 
+    /** Takes in a probe, to follow the attempts at a full resync. */
+    void sawReplication(ServerInfo info) {
+        resyncSpace.saw(info);
+    }
+
+    /** The problem of a replica whose disk is too full for the full resync that it needs; otherwise null. */
+    @Nullable
+    Problem resyncDiskFull() {
+        return resyncSpace.pending() ? resyncDiskFull : null;
+    }
+
+    /** Runs here and not in the probe, because a query for free space can hang with the disk. */
+    private void checkResyncSpace(Attached server) throws RedisProblem {
+        if (!resyncSpace.pending()) {
+            resyncDiskFull = null;
+            return;
+        }
+        List<Object> said =
+                lines.get(1).run(server, System.nanoTime() + CHECK_LIMIT_NANOS, RESYNC_SETTINGS, ServerInfo.COMMAND);
+        Map<String, String> config = LiveSettings.map(said.get(0));
+        String name = config.getOrDefault("dir", "");
+        // The server may have other mounts than the agent. Only the same user may see them.
+        File asServerSees = new File("/proc/" + server.process().pid() + "/root" + name);
+        File directory = asServerSees.isDirectory() ? asServerSees : new File(name);
+        resyncDiskFull = directory.isDirectory()
+                ? resyncSpace.problem(ServerInfo.parse(Link.text(said.get(1))), config, directory.getUsableSpace())
+                : null;
+    }
+
     /** The server's problems. */
     List<Problem> problems() {
         List<Problem> all = new ArrayList<>(checked.problems());
@@ -222,6 +257,7 @@ final class Upkeep implements AutoCloseable {
                         check(server);
                         nextCheckNanos = System.nanoTime() + CHECK_NANOS;
                     }
+                    checkResyncSpace(server);
                 } catch (RedisProblem e) {
                     LOG.debug("keeping connections open: {}", e.getMessage());
                 }
