@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -594,6 +595,104 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         replica.server.restart();
         replica.await("another instance", seen -> !seen.instance().equals(before.instance()));
         return replica.awaitState(ServerState.RUNNING);
+    }
+
+    /** The server offers the agent reasons to intervene: unsafe settings, a connected client, and a FAILOVER that never finishes. */
+    @Test
+    void nothingIsChangedBeforeAdoption() throws Exception {
+        losslessGroup(2);
+        RedisServer server = seats.get(0).server;
+        Seat<RedisServer> replica = seats.get(1);
+        seats.get(0).write(1);
+        replica.server.configure("replica-announce-ip", "127.255.255.1");
+        replica.engine.seal(Seat.LIMIT);
+        follow();
+        seats.get(0).await("its replica", seen -> seen.acknowledgers() == 1);
+        seats.remove(0).close();
+        try (Jedis root = server.connect(Account.ROOT)) {
+            root.configSet("replica-read-only", "no");
+            root.configSet("repl-backlog-ttl", "60");
+            // Without an acknowledgement of this write the FAILOVER keeps waiting.
+            replica.server.freeze();
+            root.configSet("repl-timeout", "600");
+            root.sadd(ROWS, "2");
+            assertThat(root.failover()).isEqualTo("OK");
+            Map<String, Object> before = completeState(root);
+
+            Seat<RedisServer> watching = seat(server, Account.AGENT.password());
+            seats.add(watching);
+            setup(watching);
+            assertThat(watching.engine.unreachable(server.address(), Seat.LIMIT))
+                    .isNotNull();
+            // Housekeeping runs every 5 s, and would abort a FAILOVER that is older than 5 s.
+            long start = System.nanoTime();
+            watching.await("two rounds of housekeeping", seen -> millisSince(start) > 11_000);
+            assertThat(completeState(root)).isEqualTo(before);
+
+            watching.engine.markAdopted();
+            watching.await(
+                    "the aborted FAILOVER",
+                    seen -> root.info("replication").contains("master_failover_state:no-failover"));
+        } finally {
+            replica.server.thaw();
+        }
+    }
+
+    private static Map<String, Object> completeState(Jedis root) throws IOException {
+        Map<String, String> info = root.info()
+                .lines()
+                .map(line -> line.split(":", 2))
+                .filter(field -> field.length == 2)
+                .collect(Collectors.toMap(field -> field[0], field -> field[1], (first, second) -> first));
+        Map<String, Object> state = new TreeMap<>(root.configGet("*"));
+        for (String name : List.of(
+                "role",
+                "master_failover_state",
+                "master_replid",
+                "rdb_saves",
+                "aof_rewrites",
+                "rdb_changes_since_last_save",
+                "db0")) {
+            state.put("INFO " + name, Objects.requireNonNull(info.get(name), name));
+        }
+        state.put("ACL LIST", root.aclList());
+        state.put("CLIENT ID", root.clientId());
+        state.put("configuration file", Files.readString(Path.of(Objects.requireNonNull(info.get("config_file")))));
+        state.put("data", root.smembers(ROWS));
+        return state;
+    }
+
+    @Test
+    void aCheckThatCannotRunIsReportedAndHidesNoOther() throws Exception {
+        seats(1);
+        RedisServer server = seats.get(0).server;
+        seats.remove(0).close();
+        server.addSetting("rename-command SCRIPT \"\"");
+        server.addSetting("repl-backlog-ttl 60");
+        server.restart();
+        server.awaitReady(Seat.LIMIT);
+        assertThat(findings(server))
+                .anyMatch(text -> text.contains("no command SCRIPT"))
+                .anyMatch(text -> text.contains("repl-backlog-ttl"));
+        try (Jedis root = server.connect(Account.ROOT)) {
+            root.aclSetUser(Account.AGENT.user(), "-acl|dryrun");
+        }
+        assertThat(findings(server))
+                .anyMatch(text -> text.contains("+acl|dryrun"))
+                .anyMatch(text -> text.contains("repl-backlog-ttl"));
+        server.changeSetting("rename-command SCRIPT \"\"", "rename-command ACL \"\"");
+        server.restart();
+        server.awaitReady(Seat.LIMIT);
+        assertThat(findings(server))
+                .anyMatch(text -> text.contains("no command ACL"))
+                .anyMatch(text -> text.contains("repl-backlog-ttl"));
+    }
+
+    private List<String> findings(RedisServer server) throws Exception {
+        try (Seat<RedisServer> seat = seat(server, Account.AGENT.password())) {
+            setup(seat);
+            return seat.look().problems().stream().map(Problem::text).toList();
+        }
     }
 
     @Test

@@ -317,6 +317,25 @@ class RedisEngineIT extends RedisContract {
                 .contains("Redis Cluster");
     }
 
+    @Test
+    void checksThatGetNoConnectionAreReported() throws Exception {
+        seats(1);
+        RedisServer server = seats.get(0).server;
+        seats.remove(0).close();
+        try (Jedis root = server.connect(Account.ROOT)) {
+            // This client, the probe, and the agent's two standing connections.
+            root.configSet("maxclients", "4");
+            Seat<RedisServer> seat = seat(server, Account.AGENT.password());
+            seats.add(seat);
+            assertThat(seat.await("a failed check", seen -> !seen.problems().isEmpty())
+                            .problems())
+                    .singleElement()
+                    .returns(ProblemCode.REDIS_CHECK_FAILED, Problem::code)
+                    .asString()
+                    .contains("max number of clients");
+        }
+    }
+
     /** By rename-command, on the replicas only. */
     @Test
     void commandsThatOnlyThePrimaryTakesAreTold() throws Exception {

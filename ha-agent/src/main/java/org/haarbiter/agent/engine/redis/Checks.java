@@ -13,6 +13,7 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.CertificateEnd;
 import org.haarbiter.agent.process.FileRights;
 import org.haarbiter.words.Problem;
@@ -99,15 +100,46 @@ final class Checks {
      * @param obstacles the faults that would make a promotion or a fence fail
      * @param setup the values that members should have alike
      * @param lastChoice true if any other member that could take over is better
+     * @param failures each check that could not run, as "subject: error"
      */
-    record Found(List<Problem> problems, List<Problem> obstacles, Setup setup, boolean lastChoice) {
-        static final Found NOTHING = new Found(List.of(), List.of(), Setup.UNKNOWN, false);
+    record Found(
+            List<Problem> problems, List<Problem> obstacles, Setup setup, boolean lastChoice, List<String> failures) {
+        static final Found NOTHING = new Found(List.of(), List.of(), Setup.UNKNOWN, false, List.of());
+
+        /** These findings together with the earlier ones, which an incomplete run cannot have disproved. */
+        Found orEarlier(Found earlier) {
+            return new Found(
+                    union(problems, earlier.problems),
+                    union(obstacles, earlier.obstacles),
+                    setup.equals(Setup.UNKNOWN) ? earlier.setup : setup,
+                    lastChoice || earlier.lastChoice,
+                    failures);
+        }
+
+        private static List<Problem> union(List<Problem> current, List<Problem> earlier) {
+            return Stream.concat(
+                            current.stream(),
+                            earlier.stream().filter(old -> current.stream().noneMatch(now -> now.code() == old.code())))
+                    .toList();
+        }
+    }
+
+    /** Work that queries the server. */
+    @FunctionalInterface
+    interface Task {
+        void run() throws RedisProblem;
     }
 
     private final RedisSettings settings;
     private final Links links;
     private final AccountDigests accounts;
     private final int pid;
+
+    private final List<Problem> problems = new ArrayList<>();
+    private final List<Problem> blockers = new ArrayList<>();
+    private final List<String> failures = new ArrayList<>();
+    private Setup reportedSetup = Setup.UNKNOWN;
+    private boolean lastChoice;
 
     /**
      * Creates the checks for one server process.
@@ -121,72 +153,112 @@ final class Checks {
         this.accounts = accounts;
     }
 
-    /** Runs the checks, on connections of their own. The findings are empty if all is well. */
-    Found run(long deadlineNanos) throws RedisProblem {
-        List<Problem> found = new ArrayList<>();
-        List<Problem> obstacles = new ArrayList<>();
-        Setup setup = Setup.UNKNOWN;
-        boolean last = false;
-        try (Link link = links.open(deadlineNanos)) {
-            List<Object> said = link.all(
-                    deadlineNanos, List.<String[]>of(ServerInfo.COMMAND, SETTINGS, ACCOUNTS, LOADED, SUBSCRIBERS));
-            Link.check(said.get(0));
+    /**
+     * Runs the checks once, on connections of their own. A check that fails does not affect the others.
+     *
+     * @param timeoutNanos the time for all checks together
+     */
+    Found run(long timeoutNanos) {
+        long deadlineNanos = System.nanoTime() + timeoutNanos;
+        check("the server's settings and accounts", () -> {
+            try (Link link = links.open(deadlineNanos)) {
+                checkAll(link, deadlineNanos);
+            }
+        });
+        return new Found(
+                problems.stream().distinct().toList(),
+                blockers.stream().distinct().toList(),
+                reportedSetup,
+                lastChoice,
+                failures);
+    }
+
+    private void check(String subject, Task task) {
+        try {
+            task.run();
+        } catch (RedisProblem e) {
+            failures.add(subject + ": " + e.getMessage());
+        } catch (RuntimeException e) {
+            LOG.warn("checking {} failed", subject, e);
+            failures.add(subject + ": " + e);
+        }
+    }
+
+    private void checkAll(Link link, long deadlineNanos) throws RedisProblem {
+        List<Object> said = link.query(
+                deadlineNanos, List.<String[]>of(ServerInfo.COMMAND, SETTINGS, ACCOUNTS, LOADED, SUBSCRIBERS));
+        Link.check(said.get(0));
+        ServerInfo info = ServerInfo.parse(Link.text(said.get(0)));
+        // If CONFIG GET or CLIENT LIST is unavailable, the probe or the check of the agent's commands reports it.
+        Map<String, String> live = LiveSettings.map(said.get(1));
+        check("the server's certificate", () -> {
             Problem ends = CertificateEnd.problem(
                     link.certificateEnd(),
                     Instant.now(),
                     "Renew tls-cert-file, then run CONFIG SET tls-cert-file FILE.");
             if (ends != null) {
-                found.add(ends);
+                problems.add(ends);
             }
-            ServerInfo info = ServerInfo.parse(Link.text(said.get(0)));
-            StartFile file = startsFenced(info.run().configFile(), found);
-            Matcher sentinel = SENTINEL.matcher(Link.text(said.get(4)));
-            if (sentinel.find()) {
-                found.add(Problem.warning(
-                        ProblemCode.REDIS_SENTINEL_ATTACHED,
-                        "A Redis Sentinel at " + sentinel.group(1)
-                                + " monitors this server and would fail it over too.",
-                        "Run redis-cli -h " + sentinel.group(1)
-                                + " -p 26379 SENTINEL REMOVE NAME, and the same for each other Sentinel."));
-            }
-            Map<String, String> live = LiveSettings.map(said.get(1));
+        });
+        check("the configuration file", () -> {
+            StartFile file = startsFenced(info.run().configFile(), problems);
             if (file != null) {
-                file.losses(info.run().version(), live.getOrDefault("appendonly", ""), texts(said.get(2)), found);
+                file.losses(info.run().version(), live.getOrDefault("appendonly", ""), texts(said.get(2)), problems);
             }
-            if (!live.isEmpty()) {
-                values(live, found);
-                last = writesNowhere(live.getOrDefault("dir", ""), found);
-                replicationAccount(live, found, deadlineNanos);
-                copying(link, live, found, deadlineNanos);
-                setup = setup(
-                        info, live, said.get(2), modules(Link.text(said.get(3))), renamed(link, deadlineNanos), found);
-                if (settings.proving()
-                        && !live.getOrDefault("tls-replication", "").equals("yes")) {
-                    found.add(Problem.warning(
-                            ProblemCode.CONNECTION_NOT_SECURE,
-                            "Replicas send their password and receive all data unencrypted.",
-                            "Set tls-port and 'tls-replication yes' on all servers (security.md, step 6)."));
-                }
-                if (settings.tls() != null && !settings.tls().verifyHost()) {
-                    found.add(Problem.warning(
-                            ProblemCode.CONNECTION_NOT_SECURE,
-                            "The agent sends its password to any server with a certificate from the CA, because it does not verify host names.",
-                            "Set server.tls.verify-host: true in the agent's settings."));
-                }
-            }
-            rights(link, found, obstacles, deadlineNanos);
+        });
+        sentinels(Link.text(said.get(4)));
+        if (!live.isEmpty()) {
+            check("the replication settings", () -> values(live, problems));
+            lastChoice = writesNowhere(live.getOrDefault("dir", ""), problems);
+            encryption(live);
+            check("the replication account's permissions", () -> copying(link, live, problems, deadlineNanos));
+            check("the settings that members must share", () -> {
+                Link.check(said.get(3));
+                reportedSetup = setup(
+                        info,
+                        live,
+                        said.get(2),
+                        modules(Link.text(said.get(3))),
+                        renamed(link, deadlineNanos),
+                        problems);
+            });
         }
-        return new Found(found, obstacles, setup, last);
+        check("its own permissions", () -> rights(link, problems, blockers, deadlineNanos));
+        if (!live.isEmpty()) {
+            check("whether replicas need a password", () -> replicationAccount(live, problems, deadlineNanos));
+        }
+    }
+
+    private void sentinels(String subscribers) {
+        Matcher sentinel = SENTINEL.matcher(subscribers);
+        if (sentinel.find()) {
+            problems.add(Problem.warning(
+                    ProblemCode.REDIS_SENTINEL_ATTACHED,
+                    "A Redis Sentinel at " + sentinel.group(1) + " monitors this server and would fail it over too.",
+                    "Run redis-cli -h " + sentinel.group(1)
+                            + " -p 26379 SENTINEL REMOVE NAME, and the same for each other Sentinel."));
+        }
+    }
+
+    private void encryption(Map<String, String> live) {
+        if (settings.proving() && !live.getOrDefault("tls-replication", "").equals("yes")) {
+            problems.add(Problem.warning(
+                    ProblemCode.CONNECTION_NOT_SECURE,
+                    "Replicas send their password and receive all data unencrypted.",
+                    "Set tls-port and 'tls-replication yes' on all servers (security.md, step 6)."));
+        }
+        if (settings.tls() != null && !settings.tls().verifyHost()) {
+            problems.add(Problem.warning(
+                    ProblemCode.CONNECTION_NOT_SECURE,
+                    "The agent sends its password to any server with a certificate from the CA, because it does not verify host names.",
+                    "Set server.tls.verify-host: true in the agent's settings."));
+        }
     }
 
     /** The setup that clients rely on and that isn't replicated. */
     private Setup setup(
-            ServerInfo info,
-            Map<String, String> live,
-            Object list,
-            String modules,
-            String renamed,
-            List<Problem> found) {
+            ServerInfo info, Map<String, String> live, Object list, String modules, String renamed, List<Problem> found)
+            throws RedisProblem {
         TreeMap<String, String> alike = new TreeMap<>();
         for (String name : ALIKE) {
             String value = live.get(name);
@@ -215,6 +287,11 @@ final class Checks {
                     ProblemCode.MISSING_PRIVILEGES,
                     "The agent's account may not use ACL LIST, so accounts cannot be compared between members.",
                     "Run ACL SETUSER " + settings.agent().user() + " +acl|list on this server."));
+        } else if (Account.unknown(Link.text(list))) {
+            found.add(Account.refused(
+                    "ACL", "LIST", Link.text(list), settings.agent().user()));
+        } else {
+            Link.check(list);
         }
         return new Setup(known.kind(), known.accounts(), alike);
     }
@@ -384,7 +461,7 @@ final class Checks {
             return;
         }
         try (Link stranger = links.connect(deadlineNanos)) {
-            Object said = stranger.all(deadlineNanos, List.<String[]>of(new String[] {"PING"}))
+            Object said = stranger.query(deadlineNanos, List.<String[]>of(new String[] {"PING"}))
                     .get(0);
             if (Link.text(said).startsWith("NOAUTH")) {
                 found.add(Problem.warning(
@@ -429,7 +506,7 @@ final class Checks {
             trial.addAll(List.of(command));
             trials.add(trial.toArray(new String[0]));
         }
-        return link.all(deadlineNanos, trials);
+        return link.query(deadlineNanos, trials);
     }
 
     /** The given commands that an account may not use. */
@@ -449,15 +526,33 @@ final class Checks {
     /** Checks each of the agent's commands before it is needed: without most of them a promotion or a fence would fail. */
     private void rights(Link link, List<Problem> found, List<Problem> obstacles, long deadlineNanos)
             throws RedisProblem {
-        List<Object> said = link.all(deadlineNanos, Account.HARMLESS);
+        List<Object> said = link.query(deadlineNanos, Account.HARMLESS);
         for (int i = 0; i < said.size(); i++) {
             String answer = Link.text(said.get(i));
             if (answer.startsWith("NOPERM") || Account.unknown(answer)) {
                 refused(Account.HARMLESS.get(i), answer, found, obstacles);
             }
         }
-        for (String[] command : denied(link, settings.agent().user(), Account.UNTRIED, deadlineNanos)) {
-            refused(command, "NOPERM", found, obstacles);
+        List<String[]> untried = new ArrayList<>();
+        for (String[] command : Account.UNTRIED) {
+            untried.add(new String[] {links.nameOf(command[0]), command[1]});
+        }
+        said = tried(link, settings.agent().user(), untried, deadlineNanos);
+        for (int i = 0; i < said.size(); i++) {
+            String answer = Link.text(said.get(i));
+            if (said.get(i) instanceof byte[]) {
+                if (answer.contains("no permissions")) {
+                    refused(Account.UNTRIED.get(i), "NOPERM", found, obstacles);
+                }
+            } else if (answer.startsWith("ERR Command") && answer.contains("not found")) {
+                refused(Account.UNTRIED.get(i), "unknown command", found, obstacles);
+            } else if (answer.startsWith("NOPERM") || Account.unknown(answer)) {
+                // The check of the replication account depends on this command too.
+                found.add(Account.refused(
+                        "ACL", "DRYRUN", answer, settings.agent().user()));
+            } else {
+                Link.check(said.get(i));
+            }
         }
     }
 

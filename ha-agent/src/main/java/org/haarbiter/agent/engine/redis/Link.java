@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.redis;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -27,7 +28,9 @@ final class Link implements AutoCloseable {
     private final AnswerSocket socket;
     private final Wire wire;
     private final List<Object> answers = new ArrayList<>();
-    private int outstanding;
+
+    /** The commands that were sent and are not answered yet, oldest first. */
+    private final ArrayDeque<String[]> outstanding = new ArrayDeque<>();
 
     private boolean ready;
     private long id = -1;
@@ -80,7 +83,7 @@ final class Link implements AutoCloseable {
     }
 
     boolean outstanding() {
-        return outstanding > 0;
+        return !outstanding.isEmpty();
     }
 
     /**
@@ -121,7 +124,7 @@ final class Link implements AutoCloseable {
             throw lost(e);
         }
 
-        outstanding += commands.size();
+        outstanding.addAll(commands);
     }
 
     /**
@@ -134,7 +137,7 @@ final class Link implements AutoCloseable {
     }
 
     private List<Object> await(long deadlineNanos, Patience patience) throws RedisProblem {
-        while (outstanding > 0) {
+        while (outstanding()) {
             long extraNanos = Math.min(RECHECK_NANOS, patience.leftNanos());
             socket.until(extraNanos > 0 ? Math.max(deadlineNanos, System.nanoTime() + extraNanos) : deadlineNanos);
             try {
@@ -153,7 +156,10 @@ final class Link implements AutoCloseable {
                 // Jedis believes that a Redis server is there.
                 throw RedisProblem.lost("the server's answer can't be read: " + e);
             }
-            outstanding--;
+            String[] command = outstanding.removeFirst();
+            if (!(answers.get(answers.size() - 1) instanceof JedisDataException)) {
+                links.changes().executed(command);
+            }
         }
         List<Object> all = new ArrayList<>(answers);
         answers.clear();
@@ -198,6 +204,15 @@ final class Link implements AutoCloseable {
         }
         send(commands);
         return await(deadlineNanos, patience);
+    }
+
+    /** Sends commands and returns their answers, errors among them. Unlike {@link #all}, it never aborts a {@code FAILOVER}. */
+    List<Object> query(long deadlineNanos, List<String[]> commands) throws RedisProblem {
+        if (outstanding()) {
+            await(deadlineNanos);
+        }
+        send(commands);
+        return await(deadlineNanos);
     }
 
     /** As {@link #all}; the first error is thrown. */

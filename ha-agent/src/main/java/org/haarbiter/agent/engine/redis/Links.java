@@ -18,6 +18,7 @@ final class Links {
 
     private final RedisSettings settings;
     private final @Nullable Tls tls;
+    private final ChangeLog changes = new ChangeLog();
     private final Set<Long> own = ConcurrentHashMap.newKeySet();
 
     /**
@@ -61,6 +62,10 @@ final class Links {
                 this,
                 AnswerSocket.connect(
                         server, context, given != null && given.verifyHost(), new ShortAnswers(), deadlineNanos));
+    }
+
+    ChangeLog changes() {
+        return changes;
     }
 
     boolean knowTls() {

@@ -363,8 +363,9 @@ final class Looks implements Question<Attached> {
         if (info.role().failingOver()) {
             problems.add(Problem.critical(
                     ProblemCode.REDIS_WRITES_PAUSED,
-                    "Writes are blocked by a FAILOVER command from another client. The agent aborts it within seconds.",
-                    ""));
+                    "Writes are blocked by a FAILOVER command from another client."
+                            + (upkeep.adopted() ? " The agent aborts it within seconds." : ""),
+                    upkeep.adopted() ? "" : "If it does not finish, run FAILOVER ABORT on this server."));
         }
         problems.addAll(upkeep.problems());
         Problem unkillable = server.process().killProblem();

@@ -135,12 +135,13 @@ final class Orders {
      * Gives the order while the server is scheduled ahead of the agents, which normally go before the servers of their host. A server
      * mustn't wait behind them while it may be killed for being late, or while clients wait.
      */
-    private static @Nullable Observation aheadOfAgents(Attached server, Order order) throws EngineException {
+    private @Nullable Observation aheadOfAgents(Attached server, Order order) throws EngineException {
         Runnable asBefore = server.process().stepForward();
         try {
             return order.give();
         } finally {
             asBefore.run();
+            links.changes().add("raised its CPU priority for the duration of the step, if CAP_SYS_NICE allows it");
         }
     }
 

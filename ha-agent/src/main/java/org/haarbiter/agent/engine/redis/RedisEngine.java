@@ -97,12 +97,18 @@ public final class RedisEngine implements Engine {
         watch.onDeath(deathListener);
     }
 
+    @Override
+    public void markAdopted() {
+        upkeep.markAdopted();
+    }
+
     // Looking.
 
     @Override
     public Observation observe(Duration limit) {
         Observation seen = looks.watched().observe(deadline(limit));
         upkeep.answers(seen.state() == ServerState.RUNNING || seen.state() == ServerState.REFUSING);
+        links.changes().writeDue();
         return judged(seen);
     }
 
@@ -139,7 +145,12 @@ public final class RedisEngine implements Engine {
 
     @Override
     public void fence(Duration limit, Patience patience) throws EngineException {
-        orders.fence(patience);
+        try {
+            orders.fence(patience);
+        } finally {
+            // A fence may be the last thing that this process does.
+            links.changes().flush();
+        }
     }
 
     @Override
@@ -238,5 +249,6 @@ public final class RedisEngine implements Engine {
         }
         looks.drop();
         reset.close();
+        links.changes().flush();
     }
 }

@@ -31,6 +31,9 @@ final class Upkeep implements AutoCloseable {
     private static final long CHECK_NANOS = 60_000_000_000L;
     private static final long CHECK_LIMIT_NANOS = 2_000_000_000L;
 
+    /** A busy host makes a single run of the checks time out, which is not worth a problem. */
+    private static final int INCOMPLETE_CHECKS_LIMIT = 2;
+
     /** Lists of clients take a thousandth of the server's time at most. */
     private static final long LIST_SHARE = 1_000;
 
@@ -50,6 +53,16 @@ final class Upkeep implements AutoCloseable {
     private volatile Checks.Found checked = Checks.Found.NOTHING;
     private volatile boolean canaryStarted;
     private volatile boolean answering;
+    private volatile boolean adopted;
+
+    /** The checks that have repeatedly failed; null if all ran. */
+    private volatile @Nullable Problem checksFailed;
+
+    /** The consecutive runs of the checks that were incomplete. */
+    private int incompleteChecks;
+
+    /** The server process to which all connections have been opened once. */
+    private String connectedInstance = "";
 
     /** The time since which the server has waited for a {@code FAILOVER} to end; 0 if it doesn't wait. */
     private volatile long failoverNanos;
@@ -95,9 +108,19 @@ final class Upkeep implements AutoCloseable {
         thread.start();
     }
 
+    /** Allows the one change that this class makes: aborting a {@code FAILOVER}. */
+    void markAdopted() {
+        adopted = true;
+    }
+
+    boolean adopted() {
+        return adopted;
+    }
+
     /** Drops the findings about the previous server process. */
     void forget() {
         checked = Checks.Found.NOTHING;
+        checksFailed = null;
         pausedSeconds = 0;
     }
 
@@ -125,7 +148,7 @@ final class Upkeep implements AutoCloseable {
      */
     private void endFailover(Attached server) throws RedisProblem {
         long since = failoverNanos;
-        if (since != 0 && System.nanoTime() - since > KEEP_NANOS) {
+        if (adopted && since != 0 && System.nanoTime() - since > KEEP_NANOS) {
             LOG.warn("ending a FAILOVER that somebody has given and that doesn't come to an end");
             Object said = lines.get(0)
                     .all(server, System.nanoTime() + CHECK_LIMIT_NANOS, Link.END_FAILOVER)
@@ -185,6 +208,10 @@ final class Upkeep implements AutoCloseable {
     /** The server's problems. */
     List<Problem> problems() {
         List<Problem> all = new ArrayList<>(checked.problems());
+        Problem failed = checksFailed;
+        if (failed != null) {
+            all.add(failed);
+        }
         if (pausedSeconds > 0) {
             all.add(Problem.critical(
                     ProblemCode.REDIS_WRITES_PAUSED,
@@ -242,37 +269,57 @@ final class Upkeep implements AutoCloseable {
             Attached server = attached.get();
             if (server != null && answering && server.process().end() == null) {
                 boolean fresh = !warm.equals(server.instance());
-                long patience = fresh ? 20 * KEEP_LIMIT_NANOS : KEEP_LIMIT_NANOS;
-                try {
-                    for (Line line : lines) {
-                        line.keep(server, System.nanoTime() + patience);
-                    }
-                    if (fresh) {
-                        warmUp();
-                        warm = server.instance();
-                    }
-                    endFailover(server);
-                    lookForPause(server);
-                    if (fresh || System.nanoTime() - nextCheckNanos >= 0) {
-                        check(server);
-                        nextCheckNanos = System.nanoTime() + CHECK_NANOS;
-                    }
-                    checkResyncSpace(server);
-                } catch (RedisProblem e) {
-                    LOG.debug("keeping connections open: {}", e.getMessage());
+                attempt("keeping connections open", () -> keepConnections(server));
+                if (fresh) {
+                    warmUp();
+                    warm = server.instance();
+                    incompleteChecks = 0;
                 }
+                attempt("aborting a FAILOVER", () -> endFailover(server));
+                attempt("checking for paused writes", () -> lookForPause(server));
+                if (fresh || incompleteChecks > 0 || System.nanoTime() - nextCheckNanos >= 0) {
+                    check(server);
+                    nextCheckNanos = System.nanoTime() + CHECK_NANOS;
+                }
+                attempt("checking the space for a full resync", () -> checkResyncSpace(server));
             }
             LockSupport.parkNanos(this, KEEP_NANOS);
         }
     }
 
-    private void check(Attached server) throws RedisProblem {
-        Checks.Found found = new Checks(
-                        settings, links, accounts, server.process().pid())
-                .run(System.nanoTime() + CHECK_LIMIT_NANOS);
-        if (server.equals(attached.get())) {
-            checked = found;
+    private void keepConnections(Attached server) throws RedisProblem {
+        long timeoutNanos = connectedInstance.equals(server.instance()) ? KEEP_LIMIT_NANOS : 20 * KEEP_LIMIT_NANOS;
+        for (Line line : lines) {
+            line.keep(server, System.nanoTime() + timeoutNanos);
         }
+        connectedInstance = server.instance();
+    }
+
+    /** Runs a task of which the next round makes another attempt. The probe reports a server that does not answer. */
+    private static void attempt(String name, Checks.Task task) {
+        try {
+            task.run();
+        } catch (RedisProblem e) {
+            LOG.debug("{}: {}", name, e.getMessage());
+        } catch (RuntimeException e) {
+            LOG.error("{} failed", name, e);
+        }
+    }
+
+    private void check(Attached server) {
+        Checks.Found found =
+                new Checks(settings, links, accounts, server.process().pid()).run(CHECK_LIMIT_NANOS);
+        if (!server.equals(attached.get())) {
+            return;
+        }
+        incompleteChecks = found.failures().isEmpty() ? 0 : incompleteChecks + 1;
+        checked = found.failures().isEmpty() ? found : found.orEarlier(checked);
+        checksFailed = incompleteChecks < INCOMPLETE_CHECKS_LIMIT
+                ? null
+                : Problem.warning(
+                        ProblemCode.REDIS_CHECK_FAILED,
+                        Problem.sentence("The agent cannot check " + String.join("; ", found.failures())),
+                        "Fix the cause that the error names. The agent retries every 5 s.");
     }
 
     /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
