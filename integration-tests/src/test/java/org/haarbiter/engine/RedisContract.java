@@ -671,27 +671,23 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         server.addSetting("repl-backlog-ttl 60");
         server.restart();
         server.awaitReady(Seat.LIMIT);
-        assertThat(findings(server))
-                .anyMatch(text -> text.contains("no command SCRIPT"))
-                .anyMatch(text -> text.contains("repl-backlog-ttl"));
+        awaitProblems(server, "no command SCRIPT", "repl-backlog-ttl");
         try (Jedis root = server.connect(Account.ROOT)) {
             root.aclSetUser(Account.AGENT.user(), "-acl|dryrun");
         }
-        assertThat(findings(server))
-                .anyMatch(text -> text.contains("+acl|dryrun"))
-                .anyMatch(text -> text.contains("repl-backlog-ttl"));
+        awaitProblems(server, "+acl|dryrun", "repl-backlog-ttl");
         server.changeSetting("rename-command SCRIPT \"\"", "rename-command ACL \"\"");
         server.restart();
         server.awaitReady(Seat.LIMIT);
-        assertThat(findings(server))
-                .anyMatch(text -> text.contains("no command ACL"))
-                .anyMatch(text -> text.contains("repl-backlog-ttl"));
+        awaitProblems(server, "no command ACL", "repl-backlog-ttl");
     }
 
-    private List<String> findings(RedisServer server) throws Exception {
+    private void awaitProblems(RedisServer server, String first, String second) {
         try (Seat<RedisServer> seat = seat(server, Account.AGENT.password())) {
-            setup(seat);
-            return seat.look().problems().stream().map(Problem::text).toList();
+            seat.await(first + " and " + second, seen -> {
+                String problems = seen.problems().toString();
+                return problems.contains(first) && problems.contains(second);
+            });
         }
     }
 
