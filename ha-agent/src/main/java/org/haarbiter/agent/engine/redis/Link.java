@@ -95,7 +95,16 @@ final class Link implements AutoCloseable {
         if (!outstanding()) {
             send(List.of(new String[] {"AUTH", links.user(), links.password()}, new String[] {"CLIENT", "ID"}));
         }
-        List<Object> said = await(deadlineNanos);
+        List<Object> said;
+        try {
+            said = await(deadlineNanos);
+        } catch (RedisProblem e) {
+            // A server at maxclients sends one error and closes the connection. That error is the cause.
+            if (e.kind() == RedisProblem.Kind.LOST && !answers.isEmpty()) {
+                check(answers.get(0));
+            }
+            throw e;
+        }
         check(said.get(0));
         // A server that is busy with a script doesn't say it.
         if (said.get(1) instanceof Long number) {
