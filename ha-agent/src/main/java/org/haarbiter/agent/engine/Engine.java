@@ -45,12 +45,6 @@ public interface Engine extends AutoCloseable {
     default void markAdopted() {}
 
     /**
-     * Tells the engine that its member is adopted. Until then probes, checks and housekeeping must change nothing on the server. Any
-     * thread, any number of times; does not block.
-     */
-    default void markAdopted() {}
-
-    /**
      * Kills the server's process, as a fault would: for drills. Whoever supervises the server starts it again.
      *
      * @throws EngineException where it can't, or where that wouldn't end the member
