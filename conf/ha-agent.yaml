@@ -31,6 +31,7 @@ server:
   # To rebuild a member whose history has parted (docs/getting-started.md). MySQL's ends by itself and needs at most the second:
   # stop-command: systemctl stop mariadb
   # start-command: systemctl start mariadb
+  # manage-events: true             # enable scheduled events on a new primary; see docs/server-changes.md
   # copy-port: 7404                 # MariaDB: where this agent hands out copies of its server, at the host of 'address'; the same
   #                                 # in the whole group
 

@@ -63,6 +63,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     abstract int acknowledgers();
 
     final Seat<S> seat(S server, Engine engine) {
+        engine.markAdopted();
         return new Seat<>(server, engine, clients());
     }
 

@@ -41,6 +41,7 @@ import org.haarbiter.link.TlsSettings;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ServerState;
+import org.haarbiter.words.Setup;
 import org.haarbiter.words.Severity;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
@@ -243,6 +244,23 @@ class MariadbEngineIT extends SqlContract {
     }
 
     @Test
+    void aSchedulerThatAFenceTurnedOffIsTurnedOnAgain() throws Exception {
+        seats(1);
+        Seat<SqlServer> seat = seats.get(0);
+        seat.engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
+        seat.server.asRoot("SET GLOBAL event_scheduler=ON");
+        seat.await("the first checks", seen -> !seen.fitness().setup().equals(Setup.UNKNOWN));
+
+        seat.engine.drain(Seat.LIMIT);
+        assertThat(ask(seat, "SELECT @@global.event_scheduler")).isEqualTo("OFF");
+        seat.engine.promote(new Promotion(2, "", 0), () -> true, Seat.LIMIT);
+
+        seat.await(
+                "the scheduler",
+                seen -> ask(seat, "SELECT @@global.event_scheduler").equals("ON"));
+    }
+
+    @Test
     void aReplicasOwnStatementsDontStopItButItsOwnDataDo() throws Exception {
         replicating();
         Seat<SqlServer> source = seats.get(0);
@@ -292,14 +310,6 @@ class MariadbEngineIT extends SqlContract {
         primary.await("the commit", seen -> write.isDone());
         write.get();
         awaitRow(replica, 1);
-    }
-
-    private static String ask(Seat<SqlServer> seat, String query) {
-        try {
-            return seat.server.askRoot(query);
-        } catch (SQLException e) {
-            throw new IllegalStateException(e);
-        }
     }
 
     @Test

@@ -126,7 +126,8 @@ class MysqlEngineIT extends SqlContract {
         applyRemedy(replica.server, problem(replica, ProblemCode.UNSAFE_SERVER_SETTING, "redo log"));
         replica.await(
                 "no problem",
-                seen -> seen.problems().isEmpty() && !seen.fitness().refusesReaders());
+                seen -> seen.problems().stream().allMatch(one -> one.message().contains("would stay disabled"))
+                        && !seen.fitness().refusesReaders());
     }
 
     @Override

@@ -66,6 +66,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     /** Of a sentence on a server, with the statements that mend it. */
     private static final int LONGEST = 300;
 
+    /** The setting server.manage-events of the engines that are created from now on. */
+    private boolean manageEvents;
+
     abstract Engine engine(MysqlSettings settings);
 
     /** A server of this kind, which isn't started. */
@@ -101,7 +104,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         server.stopCommand(),
                         startCommand,
                         COPY_PORT,
-                        own));
+                        own),
+                manageEvents);
     }
 
     @Test
@@ -382,6 +386,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     /** As a person may order it. The seal has stopped the thread that receives, and the relay log must survive. */
     @Test
     void aDelayedReplicaOpensWithAllThatItReceivedAndRunsTheEvents() throws Exception {
+        manageEvents = true;
         losslessGroup(2);
         Seat<SqlServer> primary = seats.get(0);
         Seat<SqlServer> replica = seats.get(1);
@@ -414,6 +419,81 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         replica.await(
                 "ticks", seen -> !ask(replica, "SELECT COUNT(*) FROM app.ticks").equals(before));
         assertThat(replica.server.askRoot(DEFINER)).isEqualTo(definer).doesNotContain(Account.AGENT.user());
+        replica.server.asRoot("ALTER EVENT app.tick DISABLE");
+        problem(replica, ProblemCode.DISABLED_EVENT_WOULD_RUN, "app.tick");
+    }
+
+    /** The servers are in states that the agent of an adopted member would correct. */
+    @Test
+    void anEngineChangesNothingBeforeAdoption() throws Exception {
+        losslessGroup(2);
+        seats.forEach(Seat::close);
+        SqlServer primary = seats.get(0).server;
+        SqlServer replica = seats.get(1).server;
+        primary.asRoot(
+                "SET GLOBAL event_scheduler=OFF",
+                "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO DELETE FROM app.writes",
+                "INSERT INTO app.writes VALUES (1)");
+        awaitRow(seats.get(1), 1);
+        replica.asRoot("STOP REPLICA", "SET GLOBAL event_scheduler=ON");
+        List<String> before = List.of(state(primary), state(replica));
+
+        manageEvents = true;
+        seats.replaceAll(old -> new Seat<>(old.server, engine(old.server, Account.AGENT.password()), clients()));
+        for (Seat<SqlServer> seat : seats) {
+            seat.await("the first checks", seen -> !seen.fitness().setup().equals(Setup.UNKNOWN));
+        }
+        // Only a later round of housekeeping, which knows the agent's privileges, can report this.
+        seats.forEach(seat -> tell(seat, "SET GLOBAL binlog_format=MIXED"));
+        problem(seats.get(0), ProblemCode.BINLOG_FORMAT_NOT_ROW, "MIXED");
+        obstacle(seats.get(1), ProblemCode.BINLOG_FORMAT_NOT_ROW, "MIXED");
+        seats.forEach(seat -> tell(seat, "SET GLOBAL binlog_format=ROW"));
+
+        assertThat(List.of(state(primary), state(replica))).isEqualTo(before);
+    }
+
+    /** Global variables, which include the GTID position, and the replication threads, events and rows. */
+    private static String state(SqlServer server) throws SQLException {
+        StringBuilder state = new StringBuilder();
+        try (Connection root = server.root();
+                Statement statement = root.createStatement()) {
+            for (String query : List.of(
+                    "SHOW GLOBAL VARIABLES",
+                    "SHOW REPLICA STATUS",
+                    "SELECT EVENT_NAME, STATUS, LAST_EXECUTED FROM information_schema.EVENTS",
+                    "SELECT id FROM app.writes")) {
+                try (ResultSet rows = statement.executeQuery(query)) {
+                    while (rows.next()) {
+                        for (int i = 1; i <= rows.getMetaData().getColumnCount(); i++) {
+                            state.append(rows.getString(i)).append(' ');
+                        }
+                        state.append('\n');
+                    }
+                }
+            }
+        }
+        return state.toString();
+    }
+
+    @Test
+    void aPromotionTurnsOnNoSchedulerAndNoEventThatTheOperatorHadOff() throws Exception {
+        losslessGroup(2);
+        Seat<SqlServer> primary = seats.get(0);
+        Seat<SqlServer> replica = seats.get(1);
+        replica.server.asRoot("SET GLOBAL event_scheduler=OFF");
+        primary.server.asRoot(
+                "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM app.writes",
+                "INSERT INTO app.writes VALUES (1)");
+        awaitRow(replica, 1);
+        replica.engine.seal(Seat.LIMIT);
+
+        replica.engine.promote(new Promotion(2, replica.look().received(), 0), () -> true, Seat.LIMIT);
+        replica.engine.settle(Seat.LIMIT);
+
+        problem(replica, ProblemCode.EVENTS_NOT_RUNNING, "still disabled on the primary");
+        problem(replica, ProblemCode.EVENTS_NOT_RUNNING, "event_scheduler is OFF");
+        assertThat(ask(replica, "SELECT @@global.event_scheduler")).isEqualTo("OFF");
+        assertThat(rows(replica)).contains(1L);
     }
 
     /** Its replica acknowledged each write, and it comes back alone: what it had promised is there. */
@@ -920,7 +1000,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
     private static final String DEFINER = "SELECT DEFINER FROM information_schema.EVENTS WHERE EVENT_NAME='tick'";
 
-    private static String ask(Seat<SqlServer> seat, String query) {
+    static String ask(Seat<SqlServer> seat, String query) {
         try {
             return seat.server.askRoot(query);
         } catch (SQLException e) {

@@ -36,8 +36,8 @@ final class EpochFile {
         Durable.replace(file, epoch + "\n");
     }
 
-    /** True if an agent with this state directory has accepted an epoch, so that its server may hold a lease. */
+    /** True if an agent with this state directory has accepted an epoch, so that its server may hold a lease; also if that is unknown. */
     static boolean exists(Path directory) {
-        return Files.exists(directory.resolve(NAME));
+        return !Files.notExists(directory.resolve(NAME));
     }
 }

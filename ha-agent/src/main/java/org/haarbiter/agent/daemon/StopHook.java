@@ -44,8 +44,16 @@ final class StopHook {
 
     private StopHook() {}
 
-    /** Fences the server of these settings if it must be fenced, and says whether it is sure that it takes no writes. */
+    /**
+     * Fences the server of these settings if it must be fenced. A server that was never adopted is left as it is.
+     *
+     * @return false if the server must be fenced and may still accept writes
+     */
     static boolean fence(AgentSettings settings, Engine engine, Duration limit) {
+        if (!EpochFile.exists(settings.stateDirectory())) {
+            LOG.info("the server is left as it is: its member was never adopted");
+            return true;
+        }
         return fence(
                 engine,
                 Duration.ofMillis(settings.timing().hungMillis()),

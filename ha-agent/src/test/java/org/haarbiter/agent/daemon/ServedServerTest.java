@@ -44,6 +44,19 @@ class ServedServerTest {
     }
 
     @Test
+    void theStopHookFencesOnlyAnAdoptedServer(@TempDir Path directory) throws Exception {
+        AgentSettings settings = openPrimary(directory);
+        MemoryEngine witness = new MemoryEngine(fleet, server);
+
+        StopHook.fenceAndClose(settings);
+        assertThat(witness.observe(LIMIT).writable()).isTrue();
+
+        new EpochFile(directory).write(1);
+        StopHook.fenceAndClose(settings);
+        assertThat(witness.observe(LIMIT).writable()).isFalse();
+    }
+
+    @Test
     void aPrimaryWhoseAgentCannotStartIsFencedIfItEverHadALease(@TempDir Path directory) throws Exception {
         AgentSettings settings = openPrimary(directory);
         Files.writeString(directory.resolve("epoch"), "no number");
@@ -80,6 +93,7 @@ class ServedServerTest {
         await(served::up);
         assertThat(server.write("before", 1_000)).isTrue();
 
+        Files.writeString(directory.resolve("epoch"), "1");
         stall.set(true);
         await(release::hasQueuedThreads);
         await(() -> {

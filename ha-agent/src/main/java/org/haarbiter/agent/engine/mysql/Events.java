@@ -1,6 +1,8 @@
 package org.haarbiter.agent.engine.mysql;
 
+import java.util.List;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.words.Printable;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.slf4j.Logger;
@@ -13,16 +15,27 @@ final class Events {
     private static final String AIM = "enabling events";
 
     /** The query for the events that replication has disabled. It finds only events that the account may see. */
-    static final String DISABLED = "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS"
+    private static final String DISABLED = "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS"
             + " WHERE STATUS IN ('SLAVESIDE_DISABLED','REPLICA_SIDE_DISABLED')";
 
     /** The query that counts the events that an operator wants to run, here or on the primary. */
     static final String WANTED = "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS<>'DISABLED'";
 
+    /** The query for the events that an operator has disabled. A replica shows them like enabled ones. */
+    private static final String TURNED_OFF =
+            "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS"
+                    + " WHERE STATUS='DISABLED' ORDER BY 1 LIMIT 1";
+
+    /** The beginning of the remedy that lets the agent manage events. */
+    static final String MANAGE = "Set server.manage-events: true in the settings of the group's agents";
+
     private Events() {}
 
-    /** Enables the replicated events on a primary. An event that can't be enabled doesn't keep the others off: {@link #judge} reports it. */
+    /** Enables the replicated events on a primary, if the operator has asked for that. An event that can't be enabled doesn't keep the others off: {@link #judge} reports it. */
     static void enable(SqlEngine engine, long deadline) throws EngineException {
+        if (!engine.settings().manageEvents()) {
+            return;
+        }
         Rows events = engine.run(AIM, DISABLED, deadline).get(0);
         for (int i = 0; i < events.size(); i++) {
             try {
@@ -36,14 +49,34 @@ final class Events {
         }
     }
 
-    /** Reports the events that don't run on an open primary. */
-    static void judge(Rows events, Findings found) {
-        if (!events.isEmpty()) {
+    /**
+     * Reports the events that don't run on a primary, and those that a switch would leave disabled or would enable.
+     *
+     * @param managed {@link MysqlSettings#manageEvents}
+     */
+    static void judge(Session session, boolean managed, long deadline, Findings found) throws SqlProblem {
+        List<Rows> results = session.run("SELECT @@global.read_only;" + DISABLED + ";" + TURNED_OFF, deadline);
+        boolean primary = results.get(0).text(0, 0).equals("0");
+        Rows events = results.get(1);
+        if (primary && !events.isEmpty()) {
             found.problem(Problem.warning(
                     ProblemCode.EVENTS_NOT_RUNNING,
                     (events.size() == 1 ? "A scheduled event is" : events.size() + " scheduled events are")
                             + " still disabled on the primary.",
                     "Run: " + enabling(events, 0)));
+        } else if (!managed && !events.isEmpty()) {
+            found.problem(Problem.info(
+                    ProblemCode.EVENTS_NOT_RUNNING,
+                    events.size() + " scheduled event(s) would stay disabled with this server as the primary.",
+                    MANAGE + ", or enable the events manually after each switch."));
+        }
+        Rows off = results.get(2);
+        if (primary && managed && !off.isEmpty()) {
+            found.problem(Problem.warning(
+                    ProblemCode.DISABLED_EVENT_WOULD_RUN,
+                    "Event " + Printable.of(off.text(0, 0))
+                            + " is disabled, but would run after a switch, because replicas do not record that.",
+                    "Drop the event, or remove server.manage-events from the settings of the group's agents."));
         }
     }
 

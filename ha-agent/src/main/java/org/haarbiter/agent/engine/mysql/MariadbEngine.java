@@ -95,6 +95,8 @@ public final class MariadbEngine extends SqlEngine {
     /** The agent may turn the event scheduler on and off, and does. */
     private volatile boolean schedules;
 
+    private final MariadbScheduler scheduler;
+
     /**
      * Starts watching, and hands out copies where there is a port for them; the server may come later.
      *
@@ -102,6 +104,7 @@ public final class MariadbEngine extends SqlEngine {
      */
     public MariadbEngine(MysqlSettings settings) {
         super(settings);
+        this.scheduler = new MariadbScheduler(settings.manageEvents());
         TlsSettings given = settings.rebuild().tls();
         this.tls = given == null ? null : Tls.load(given);
         this.copies = settings.rebuild().copyPort() > 0 ? new CopyPort(this, settings, tls) : null;
@@ -133,11 +136,13 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     String probeSql() {
-        return "SELECT @@server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state";
+        return "SELECT @@server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state,"
+                + " @@global.event_scheduler";
     }
 
     @Override
     Probe readProbe(Rows rows) {
+        scheduler.probed(rows.text(0, 5));
         return new Probe(
                 rows.text(0, 0),
                 rows.text(0, 1),
@@ -244,6 +249,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     void attached(ServerProcess server, long deadline) {
         relay.restarted();
+        scheduler.restarted();
     }
 
     @Override
@@ -300,9 +306,13 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     void judge(Session session, long deadline, Findings found) throws SqlProblem {
-        MariadbFitness.running(session, schedules, deadline, found);
+        MariadbFitness.running(session, deadline, found);
+        Events.judge(session, settings().manageEvents(), deadline, found);
+        if (schedules) {
+            scheduler.reconcile(session, adopted(), deadline, found);
+        }
         Replication now = lastReplication();
-        if (now != null && now.source() != null && now.applierErrno() == OwnStatements.OUT_OF_ORDER) {
+        if (adopted() && now != null && now.source() != null && now.applierErrno() == OwnStatements.OUT_OF_ORDER) {
             OwnStatements.pass(this, session);
         }
     }
@@ -345,6 +355,7 @@ public final class MariadbEngine extends SqlEngine {
             }
         }
         if (schedules) {
+            scheduler.suspending();
             attempt("stopping the event scheduler", false, target, "SET GLOBAL event_scheduler=0", start + FENCE_NANOS);
         }
         if (readOnly || target.look() != null) {
@@ -377,7 +388,11 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     String refuseWritesSql() {
         // An event whose definer may write on a read-only server would go on and do so.
-        return schedules ? "SET GLOBAL event_scheduler=0, GLOBAL read_only=1" : "SET GLOBAL read_only=1";
+        if (!schedules) {
+            return "SET GLOBAL read_only=1";
+        }
+        scheduler.suspending();
+        return "SET GLOBAL event_scheduler=0, GLOBAL read_only=1";
     }
 
     @Override

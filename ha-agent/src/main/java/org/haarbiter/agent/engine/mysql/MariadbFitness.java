@@ -21,17 +21,14 @@ final class MariadbFitness {
             List.of("Do_Domain_Ids", "Ignore_Domain_Ids", "Ignore_Server_Ids");
 
     private static final String RUNNING =
-            "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','binlog_format','event_scheduler','tx_read_only',"
+            "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','binlog_format','tx_read_only',"
                     + "'log_bin','log_slave_updates',"
                     + "'slave_exec_mode','gtid_ignore_duplicates','replicate_events_marked_for_skip','"
-                    + String.join("','", FILTERS) + "');SHOW ALL SLAVES STATUS;" + Events.DISABLED;
+                    + String.join("','", FILTERS) + "');SHOW ALL SLAVES STATUS";
 
     private static final String STARTED =
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','slave_skip_errors','event_scheduler',"
                     + "'innodb_force_recovery');SHOW MASTER STATUS";
-
-    /** The statement that turns the event scheduler on if writes are open at that very moment, and off otherwise. */
-    private static final String SCHEDULER = "SET GLOBAL event_scheduler=IF(@@global.read_only, 0, 1)";
 
     /** The privileges without which the agent can't open a server. */
     private static final List<String> PROMOTION =
@@ -39,18 +36,11 @@ final class MariadbFitness {
 
     private MariadbFitness() {}
 
-    /**
-     * Judges what can change while the server runs.
-     *
-     * @param schedules the agent turns the event scheduler on and off
-     */
-    static void running(Session session, boolean schedules, long deadline, Findings found) throws SqlProblem {
+    /** Judges what can change while the server runs. */
+    static void running(Session session, long deadline, Findings found) throws SqlProblem {
         List<Rows> results = session.run(RUNNING, deadline);
         Rows variables = results.get(0);
         boolean primary = MysqlFitness.isPrimary(variables);
-        if (schedules && variables.named("event_scheduler").equals("ON") != primary) {
-            session.run(SCHEDULER, deadline);
-        }
         String format = variables.named("binlog_format");
         if (!format.isEmpty() && !format.equals("ROW")) {
             found.obstacleIf(
@@ -76,9 +66,6 @@ final class MariadbFitness {
             if (!rule.isEmpty()) {
                 filter(found, name, rule, "SET GLOBAL " + name + "=''");
             }
-        }
-        if (primary) {
-            Events.judge(results.get(2), found);
         }
         boolean duplicates = variables.named("gtid_ignore_duplicates").equals("ON");
         Rows channels = results.get(1);

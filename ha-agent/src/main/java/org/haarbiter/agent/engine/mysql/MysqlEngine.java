@@ -318,6 +318,7 @@ public final class MysqlEngine extends SqlEngine {
     void judge(Session session, long deadline, Findings found) throws SqlProblem {
         semiSync.judge(found);
         MysqlFitness.running(session, settings().agent().user(), deadline, found);
+        Events.judge(session, settings().manageEvents(), deadline, found);
     }
 
     @Override

@@ -19,7 +19,7 @@ final class MysqlFitness {
             + "SELECT c.AUTO_POSITION, a.DESIRED_DELAY FROM performance_schema.replication_connection_configuration c"
             + " JOIN performance_schema.replication_applier_configuration a USING (CHANNEL_NAME)"
             + " WHERE c.CHANNEL_NAME='' AND c.HOST<>'';"
-            + Events.DISABLED + ";" + Events.WANTED + ";"
+            + Events.WANTED + ";"
             + "SELECT SET_USER FROM performance_schema.variables_info WHERE VARIABLE_NAME='offline_mode'"
             + " AND VARIABLE_SOURCE='DYNAMIC' AND @@global.offline_mode;"
             + "SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_enabled'";
@@ -66,13 +66,10 @@ final class MysqlFitness {
                     filters.text(i, 1),
                     "STOP REPLICA SQL_THREAD; CHANGE REPLICATION FILTER " + name + "=(); START REPLICA SQL_THREAD");
         }
-        if (primary) {
-            Events.judge(results.get(3), found);
-        }
         if (variables.named("event_scheduler").equals("OFF")) {
-            Events.judgeScheduler(results.get(4), found);
+            Events.judgeScheduler(results.get(3), found);
         }
-        if (results.get(6).named("Innodb_redo_log_enabled").equals("OFF")) {
+        if (results.get(5).named("Innodb_redo_log_enabled").equals("OFF")) {
             found.problem(Problem.warning(
                     ProblemCode.UNSAFE_SERVER_SETTING,
                     "The InnoDB redo log is disabled, so a crash destroys the data.",
@@ -83,7 +80,7 @@ final class MysqlFitness {
         if (channel.isEmpty()) {
             return;
         }
-        Rows offline = results.get(5);
+        Rows offline = results.get(4);
         if (!primary && !offline.isEmpty() && !offline.text(0, 0).equals(user)) {
             found.refusesReaders(Problem.warning(
                     ProblemCode.OFFLINE_MODE_ENABLED,

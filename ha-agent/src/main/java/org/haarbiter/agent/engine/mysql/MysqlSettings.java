@@ -23,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  * @param replicationTls how replicas connect to their source
  * @param limits how long the agent is patient with the server
  * @param rebuild how the server's data can be replaced
+ * @param manageEvents true if the operator wants the agent to enable replicated events on a new primary, and on MariaDB to run the
+ *     primary's event scheduler
  */
 public record MysqlSettings(
         Path socket,
@@ -33,7 +35,32 @@ public record MysqlSettings(
         Credentials replication,
         ReplicationTls replicationTls,
         ServerLimits limits,
-        RebuildSettings rebuild) {
+        RebuildSettings rebuild,
+        boolean manageEvents) {
+
+    /** Creates settings with which the agent does not manage events. */
+    public MysqlSettings(
+            Path socket,
+            Endpoint address,
+            Path dataDirectory,
+            Credentials agent,
+            String credentialsFile,
+            Credentials replication,
+            ReplicationTls replicationTls,
+            ServerLimits limits,
+            RebuildSettings rebuild) {
+        this(
+                socket,
+                address,
+                dataDirectory,
+                agent,
+                credentialsFile,
+                replication,
+                replicationTls,
+                limits,
+                rebuild,
+                false);
+    }
 
     /** The settings as those of a MySQL server, 8.4 or newer. */
     public record Mysql(MysqlSettings settings) implements EngineSettings {
@@ -66,7 +93,8 @@ public record MysqlSettings(
                 replication,
                 replicationTls(section),
                 ServerLimits.read(section, around.timing()),
-                rebuild(section, around.stateDirectory(), around.tls()));
+                rebuild(section, around.stateDirectory(), around.tls()),
+                section.flag("manage-events", false));
     }
 
     private static RebuildSettings rebuild(Section section, Path stateDirectory, @Nullable TlsSettings tls) {

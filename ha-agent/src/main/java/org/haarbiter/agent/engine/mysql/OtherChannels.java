@@ -107,8 +107,12 @@ final class OtherChannels implements AutoCloseable {
         return problems;
     }
 
-    /** Probes the channels, and restarts the inputs that were disturbed. */
-    void look(ServerProcess server, long deadlineNanos) throws SqlProblem {
+    /**
+     * Probes the channels.
+     *
+     * @param repair true to restart the inputs that were disturbed
+     */
+    void look(ServerProcess server, boolean repair, long deadlineNanos) throws SqlProblem {
         List<Channel> before = present;
         boolean all = disturbed;
         disturbed = false;
@@ -116,7 +120,7 @@ final class OtherChannels implements AutoCloseable {
                 line.run(server, dialect.listSql(), deadlineNanos).get(0));
         for (Channel channel : found) {
             boolean misread = !channel.input() && MISREAD.contains(channel.errno());
-            if (misread || (all && channel.input())) {
+            if (repair && (misread || (all && channel.input()))) {
                 line.run(server, dialect.stopInputSql(channel.name()), deadlineNanos);
                 line.run(server, dialect.startInputSql(channel.name()), deadlineNanos);
                 LOG.info("channel {} from {}: its input was started again", channel.name(), channel.source());

@@ -110,6 +110,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private final Watched<ServerProcess> watched;
     private volatile boolean closed;
     private volatile boolean answering;
+    private volatile boolean adopted;
 
     final SwitchedOff switchedOff = new SwitchedOff();
 
@@ -544,6 +545,16 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         return settings.dataDirectory();
     }
 
+    @Override
+    public final void markAdopted() {
+        adopted = true;
+    }
+
+    /** True if probes and housekeeping may change the server. */
+    final boolean adopted() {
+        return adopted;
+    }
+
     // Death.
 
     @Override
@@ -862,12 +873,14 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             told = true;
             clock.saw(now, answer.applied(), System.nanoTime());
             if (answer.writable()) {
-                jam.look(status, server, answer.applied(), now, deadline);
-                copyJam.look(status, server, now, clock.waitingMillis(), deadline);
+                if (adopted) {
+                    jam.look(status, server, answer.applied(), now, deadline);
+                    copyJam.look(status, server, now, clock.waitingMillis(), deadline);
+                }
                 heldLock.look(status, server, answer.applied(), now.semiSync().waiting() > 0, deadline);
                 addIfAny(problems, jam.problem(now));
                 addIfAny(problems, heldLock.problem());
-                if (senderJam != null) {
+                if (senderJam != null && adopted) {
                     senderJam.look(status, server, now, deadline);
                     addIfAny(problems, senderJam.problem());
                 }
@@ -1060,7 +1073,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         try {
             learn(server, deadline);
             if (!replacing()) {
-                others.look(server, deadline);
+                others.look(server, adopted, deadline);
             }
             readReplicaHosts(server, deadline);
         } catch (SqlProblem e) {

@@ -1,0 +1,69 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.List;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
+
+/**
+ * Keeps MariaDB's event scheduler off while an adopted server is read-only, because read_only does not stop every definer. Turns it on
+ * for a primary only to undo that, or if the operator has set {@link MysqlSettings#manageEvents}. Any thread.
+ */
+final class MariadbScheduler {
+    /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
+    private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(@@global.read_only, 0, 1)";
+
+    private final boolean managed;
+
+    /** The scheduler was on at the last probe. */
+    private volatile boolean on;
+
+    /** This agent has turned the scheduler of the current server process off. */
+    private volatile boolean suspended;
+
+    MariadbScheduler(boolean managed) {
+        this.managed = managed;
+    }
+
+    /** Takes the value of event_scheduler from a probe. */
+    void probed(String value) {
+        on = value.equals("ON");
+    }
+
+    /** Notes that the agent is about to turn the scheduler off. */
+    void suspending() {
+        if (on) {
+            suspended = true;
+        }
+    }
+
+    /** Notes that the server is a new process, whose configuration file has set the scheduler. */
+    void restarted() {
+        suspended = false;
+    }
+
+    /**
+     * Reports a primary whose events do not run, and turns the scheduler on or off where that is due.
+     *
+     * @param adopted false to change nothing
+     */
+    void reconcile(Session session, boolean adopted, long deadline, Findings found) throws SqlProblem {
+        List<Rows> results =
+                session.run("SELECT @@global.read_only, @@global.event_scheduler;" + Events.WANTED, deadline);
+        boolean primary = results.get(0).text(0, 0).equals("0");
+        boolean running = results.get(0).text(0, 1).equals("ON");
+        long events = results.get(1).number(0, "COUNT(*)", 0);
+        if (primary == running) {
+            if (primary) {
+                suspended = false;
+            }
+        } else if (adopted && (running || managed || suspended)) {
+            session.run(running ? "SET GLOBAL event_scheduler=0" : FOLLOW_READ_ONLY, deadline);
+            suspended = running;
+        } else if (primary && !managed && events > 0) {
+            found.problem(Problem.warning(
+                    ProblemCode.EVENTS_NOT_RUNNING,
+                    "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.",
+                    Events.MANAGE + " to run them. Otherwise disable or drop them."));
+        }
+    }
+}
