@@ -41,6 +41,7 @@ import org.haarbiter.agent.engine.mysql.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.ReplicationTls;
 import org.haarbiter.agent.engine.setup.ServerLimits;
 import org.haarbiter.lab.Account;
+import org.haarbiter.lab.MariadbServer;
 import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.SqlServer;
@@ -883,6 +884,30 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         obstacle(seat, ProblemCode.SETTING_BLOCKS_WRITES, "innodb_force_recovery is 1");
         seat.server.asRoot("SET GLOBAL TRANSACTION READ ONLY");
         obstacle(seat, ProblemCode.SETTING_BLOCKS_WRITES, "_read_only is ON");
+    }
+
+    @Test
+    void aCheckThatCannotRunBlocksPromotionAndHidesNoOther() throws Exception {
+        ServerPlan plan = ServerPlan.of("alone", new Endpoint(addressPrefix() + 1, 24_316), 1, work)
+                .with(List.of("slave_skip_errors=1062", "sync_binlog=0"));
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(List.of(plan), this::server);
+        open.add(group);
+        SqlServer server = group.servers().get(0);
+        // MariaDB accepts this name for BINLOG MONITOR, and lets SUPER replace it.
+        server.asRoot("SET GLOBAL read_only=0", "REVOKE REPLICATION CLIENT, SUPER ON *.* FROM 'ha_agent'@'%'");
+        Connection holder = server.root();
+        open.add(0, holder);
+        try (Statement statement = holder.createStatement()) {
+            statement.execute("LOCK TABLES mysql." + (server instanceof MariadbServer ? "roles_mapping" : "role_edges")
+                    + " WRITE");
+        }
+        Seat<SqlServer> seat = seat(server, Account.AGENT.password());
+        seats.add(seat);
+
+        problem(seat, ProblemCode.SERVER_QUERY_FAILED, "cannot read the server's roles");
+        obstacle(seat, ProblemCode.MISSING_PRIVILEGES, "cannot read the server's binary log filters");
+        obstacle(seat, ProblemCode.REPLICATION_SKIPS_ERRORS, "1062");
+        problem(seat, ProblemCode.UNSAFE_SERVER_SETTING, "sync_binlog is 0");
     }
 
     /** The statement may wait for as long as the test does. */

@@ -74,6 +74,14 @@ final class Findings {
         (obstacle ? obstacles : problems).add(problem);
     }
 
+    /** Adds the findings of another check. */
+    void addAll(Findings other) {
+        obstacles.addAll(other.obstacles);
+        problems.addAll(other.problems);
+        lastChoice |= other.lastChoice;
+        refusesReaders |= other.refusesReaders;
+    }
+
     List<Problem> obstacles() {
         return obstacles;
     }

@@ -305,21 +305,29 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void judge(Session session, long deadline, Findings found) throws SqlProblem {
-        MariadbFitness.running(session, deadline, found);
-        Events.judge(session, settings().manageEvents(), deadline, found);
+    void judge(CheckRunner checks) throws SqlProblem {
+        MariadbFitness.running(checks, hasSource());
+        checks.advisory(
+                "events",
+                (session, deadline, found) -> Events.judge(session, settings().manageEvents(), deadline, found));
         if (schedules) {
-            scheduler.reconcile(session, adopted(), deadline, found);
+            checks.advisory(
+                    "event scheduler",
+                    (session, deadline, found) -> scheduler.reconcile(session, adopted(), deadline, found));
         }
         Replication now = lastReplication();
         if (adopted() && now != null && now.source() != null && now.applierErrno() == OwnStatements.OUT_OF_ORDER) {
-            OwnStatements.pass(this, session);
+            checks.advisory("own transactions", (session, deadline, found) -> OwnStatements.pass(this, session));
         }
     }
 
     @Override
-    void judgeStart(Session session, long deadline, Findings found) throws SqlProblem {
-        schedules = MariadbFitness.started(session, settings().agent().user(), deadline, found);
+    void judgeStart(CheckRunner checks) throws SqlProblem {
+        checks.blocking(
+                "privileges for the agent",
+                (session, deadline, found) -> schedules =
+                        MariadbFitness.privileges(session, settings().agent().user(), deadline, found));
+        MysqlFitness.startOptions(checks, "slave_skip_errors", "SHOW MASTER STATUS");
     }
 
     @Override

@@ -23,12 +23,8 @@ final class MariadbFitness {
     private static final String RUNNING =
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','binlog_format','tx_read_only',"
                     + "'log_bin','log_slave_updates',"
-                    + "'slave_exec_mode','gtid_ignore_duplicates','replicate_events_marked_for_skip','"
-                    + String.join("','", FILTERS) + "');SHOW ALL SLAVES STATUS";
-
-    private static final String STARTED =
-            "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','slave_skip_errors','event_scheduler',"
-                    + "'innodb_force_recovery');SHOW MASTER STATUS";
+                    + "'slave_exec_mode','replicate_events_marked_for_skip','"
+                    + String.join("','", FILTERS) + "')";
 
     /** The privileges without which the agent can't open a server. */
     private static final List<String> PROMOTION =
@@ -36,10 +32,19 @@ final class MariadbFitness {
 
     private MariadbFitness() {}
 
-    /** Judges what can change while the server runs. */
-    static void running(Session session, long deadline, Findings found) throws SqlProblem {
-        List<Rows> results = session.run(RUNNING, deadline);
-        Rows variables = results.get(0);
+    /**
+     * Judges what can change while the server runs.
+     *
+     * @param follows true if the server has a source in its group
+     */
+    static void running(CheckRunner checks, boolean follows) throws SqlProblem {
+        checks.blocking(
+                "replication settings", (session, deadline, found) -> variables(session, follows, deadline, found));
+        checks.blocking("replication channels", MariadbFitness::channels);
+    }
+
+    private static void variables(Session session, boolean follows, long deadline, Findings found) throws SqlProblem {
+        Rows variables = session.run(RUNNING, deadline).get(0);
         boolean primary = MysqlFitness.isPrimary(variables);
         String format = variables.named("binlog_format");
         if (!format.isEmpty() && !format.equals("ROW")) {
@@ -67,13 +72,16 @@ final class MariadbFitness {
                 filter(found, name, rule, "SET GLOBAL " + name + "=''");
             }
         }
-        boolean duplicates = variables.named("gtid_ignore_duplicates").equals("ON");
+        MysqlFitness.logs(variables, "log_slave_updates", follows, found);
+    }
+
+    private static void channels(Session session, long deadline, Findings found) throws SqlProblem {
+        List<Rows> results = session.run("SELECT @@global.gtid_ignore_duplicates;SHOW ALL SLAVES STATUS", deadline);
+        boolean duplicates = results.get(0).text(0, 0).equals("1");
         Rows channels = results.get(1);
-        boolean follows = false;
         for (int i = 0; i < channels.size(); i++) {
             String name = channels.text(i, "Connection_name");
             if (name.isEmpty()) {
-                follows = true;
                 own(channels, i, found);
             } else if (!duplicates) {
                 // The group's primary has an older part of the other source's changes, and refuses who is ahead of it
@@ -86,7 +94,6 @@ final class MariadbFitness {
                                 "Update the configuration file and run: STOP ALL SLAVES; SET GLOBAL gtid_ignore_duplicates=ON; START ALL SLAVES"));
             }
         }
-        MysqlFitness.logs(variables, "log_slave_updates", follows, found);
     }
 
     /** Judges the channel from the group's primary. */
@@ -107,13 +114,10 @@ final class MariadbFitness {
         MysqlFitness.filter(found, name, rule, "STOP SLAVE; " + mend + "; START SLAVE");
     }
 
-    /**
-     * Judges what stays fixed until the server's next start. Returns whether the agent may turn the event scheduler on, and enable
-     * events.
-     */
-    static boolean started(Session session, String user, long deadline, Findings found) throws SqlProblem {
-        List<Rows> results = session.run(STARTED + ";" + Rights.sql(user), deadline);
-        Rights rights = new Rights(results.get(2));
+    /** Judges the agent's privileges. Returns whether the agent can turn the event scheduler on and off, and enable events. */
+    static boolean privileges(Session session, String user, long deadline, Findings found) throws SqlProblem {
+        List<Rows> results = session.run(MysqlFitness.SCHEDULER + ";" + Rights.sql(user), deadline);
+        Rights rights = new Rights(results.get(1));
         rights.judge(PROMOTION, MariadbEngine.PRIVILEGES, found);
         // SUPER is for the scheduler, which must be off while the server is fenced: read-only doesn't stop every
         // definer.
@@ -125,9 +129,6 @@ final class MariadbFitness {
                     "Scheduled events, if there are any, do not run on a primary, because the agent lacks the privileges to enable them.",
                     "Run: " + grant));
         }
-        MysqlFitness.recovery(results.get(0), found);
-        MysqlFitness.skippedErrors(results.get(0), "slave_skip_errors", found);
-        MysqlFitness.loggedDatabases(results.get(1), found);
         return scheduler && grant.isEmpty();
     }
 }

@@ -315,15 +315,17 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void judge(Session session, long deadline, Findings found) throws SqlProblem {
-        semiSync.judge(found);
-        MysqlFitness.running(session, settings().agent().user(), deadline, found);
-        Events.judge(session, settings().manageEvents(), deadline, found);
+    void judge(CheckRunner checks) throws SqlProblem {
+        checks.blocking("semi-sync plugins", (session, deadline, found) -> semiSync.judge(found));
+        MysqlFitness.running(checks, settings().agent().user(), hasSource());
+        checks.advisory(
+                "events",
+                (session, deadline, found) -> Events.judge(session, settings().manageEvents(), deadline, found));
     }
 
     @Override
-    void judgeStart(Session session, long deadline, Findings found) throws SqlProblem {
-        MysqlFitness.started(session, settings().agent().user(), deadline, found);
+    void judgeStart(CheckRunner checks) throws SqlProblem {
+        MysqlFitness.started(checks, settings().agent().user());
     }
 
     @Override

@@ -8,25 +8,29 @@ import org.haarbiter.words.Severity;
 
 /** Finds the settings that keep a MySQL server from being a primary, or its replicas from having all its data. */
 final class MysqlFitness {
-    /** The queries for settings that can be changed while the server runs. */
+    /** The query for variables that can be changed while the server runs. */
     private static final String RUNNING = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
-            + " ('read_only','binlog_format','replica_exec_mode','transaction_read_only','event_scheduler',"
-            + "'gtid_mode','log_bin','log_replica_updates');"
-            + "SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_filters"
-            + " WHERE CHANNEL_NAME='' AND FILTER_RULE<>''"
-            + " UNION SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_global_filters"
-            + " WHERE FILTER_RULE<>'';"
-            + "SELECT c.AUTO_POSITION, a.DESIRED_DELAY FROM performance_schema.replication_connection_configuration c"
-            + " JOIN performance_schema.replication_applier_configuration a USING (CHANNEL_NAME)"
-            + " WHERE c.CHANNEL_NAME='' AND c.HOST<>'';"
-            + Events.WANTED + ";"
-            + "SELECT SET_USER FROM performance_schema.variables_info WHERE VARIABLE_NAME='offline_mode'"
-            + " AND VARIABLE_SOURCE='DYNAMIC' AND @@global.offline_mode;"
-            + "SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_enabled'";
+            + " ('read_only','binlog_format','replica_exec_mode','transaction_read_only',"
+            + "'gtid_mode','log_bin','log_replica_updates')";
 
-    /** The queries for settings that stay fixed until the server's next start. */
-    private static final String STARTED = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
-            + " ('read_only','replica_skip_errors','event_scheduler','innodb_force_recovery','performance_schema');SHOW BINARY LOG STATUS";
+    private static final String FILTERS =
+            "SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_filters"
+                    + " WHERE CHANNEL_NAME='' AND FILTER_RULE<>''"
+                    + " UNION SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_global_filters"
+                    + " WHERE FILTER_RULE<>''";
+
+    private static final String CHANNEL =
+            "SELECT c.AUTO_POSITION, a.DESIRED_DELAY FROM performance_schema.replication_connection_configuration c"
+                    + " JOIN performance_schema.replication_applier_configuration a USING (CHANNEL_NAME)"
+                    + " WHERE c.CHANNEL_NAME='' AND c.HOST<>''";
+
+    /** The query for the account that has taken a read-only server offline. */
+    private static final String OFFLINE =
+            "SELECT SET_USER FROM performance_schema.variables_info WHERE VARIABLE_NAME='offline_mode'"
+                    + " AND VARIABLE_SOURCE='DYNAMIC' AND @@global.offline_mode AND @@global.read_only";
+
+    /** The query for the state of the event scheduler, on MySQL and MariaDB. */
+    static final String SCHEDULER = "SHOW GLOBAL VARIABLES LIKE 'event_scheduler'";
 
     /** The privileges without which the agent can't open a server. */
     private static final List<String> PROMOTION =
@@ -38,10 +42,22 @@ final class MysqlFitness {
      * Judges what can change while the server runs.
      *
      * @param user the agent's account
+     * @param follows true if the server has a source in its group
      */
-    static void running(Session session, String user, long deadline, Findings found) throws SqlProblem {
-        List<Rows> results = session.run(RUNNING, deadline);
-        Rows variables = results.get(0);
+    static void running(CheckRunner checks, String user, boolean follows) throws SqlProblem {
+        checks.blocking(
+                "replication settings", (session, deadline, found) -> variables(session, follows, deadline, found));
+        checks.blocking("replication filters", MysqlFitness::filters);
+        checks.advisory("event scheduler", MysqlFitness::scheduler);
+        checks.advisory("redo log status", MysqlFitness::redoLog);
+        if (follows) {
+            checks.advisory("offline_mode", (session, deadline, found) -> offline(session, user, deadline, found));
+        }
+        checks.advisory("replication channel", MysqlFitness::channel);
+    }
+
+    private static void variables(Session session, boolean follows, long deadline, Findings found) throws SqlProblem {
+        Rows variables = session.run(RUNNING, deadline).get(0);
         boolean primary = isPrimary(variables);
         String format = variables.named("binlog_format");
         if (!format.isEmpty() && !format.equals("ROW")) {
@@ -57,7 +73,11 @@ final class MysqlFitness {
         }
         execMode(variables, "replica_exec_mode", found);
         readOnlyTransactions(variables, "transaction_read_only", found);
-        Rows filters = results.get(1);
+        logs(variables, "log_replica_updates", follows, found);
+    }
+
+    private static void filters(Session session, long deadline, Findings found) throws SqlProblem {
+        Rows filters = session.run(FILTERS, deadline).get(0);
         for (int i = 0; i < filters.size(); i++) {
             String name = filters.text(i, 0);
             filter(
@@ -66,27 +86,41 @@ final class MysqlFitness {
                     filters.text(i, 1),
                     "STOP REPLICA SQL_THREAD; CHANGE REPLICATION FILTER " + name + "=(); START REPLICA SQL_THREAD");
         }
-        if (variables.named("event_scheduler").equals("OFF")) {
-            Events.judgeScheduler(results.get(3), found);
+    }
+
+    private static void scheduler(Session session, long deadline, Findings found) throws SqlProblem {
+        List<Rows> results = session.run(SCHEDULER + ";" + Events.WANTED, deadline);
+        if (results.get(0).named("event_scheduler").equals("OFF")) {
+            Events.judgeScheduler(results.get(1), found);
         }
-        if (results.get(5).named("Innodb_redo_log_enabled").equals("OFF")) {
+    }
+
+    private static void redoLog(Session session, long deadline, Findings found) throws SqlProblem {
+        Rows status = session.run("SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_enabled'", deadline)
+                .get(0);
+        if (status.named("Innodb_redo_log_enabled").equals("OFF")) {
             found.problem(Problem.warning(
                     ProblemCode.UNSAFE_SERVER_SETTING,
                     "The InnoDB redo log is disabled, so a crash destroys the data.",
                     "Run: ALTER INSTANCE ENABLE INNODB REDO_LOG"));
         }
-        Rows channel = results.get(2);
-        logs(variables, "log_replica_updates", !channel.isEmpty(), found);
-        if (channel.isEmpty()) {
-            return;
-        }
-        Rows offline = results.get(4);
-        if (!primary && !offline.isEmpty() && !offline.text(0, 0).equals(user)) {
+    }
+
+    private static void offline(Session session, String user, long deadline, Findings found) throws SqlProblem {
+        Rows offline = session.run(OFFLINE, deadline).get(0);
+        if (!offline.isEmpty() && !offline.text(0, 0).equals(user)) {
             found.refusesReaders(Problem.warning(
                     ProblemCode.OFFLINE_MODE_ENABLED,
                     "offline_mode is ON, set by " + offline.text(0, 0)
                             + ". The server rejects readers, so none are sent to it.",
                     "Run: SET GLOBAL offline_mode=0"));
+        }
+    }
+
+    private static void channel(Session session, long deadline, Findings found) throws SqlProblem {
+        Rows channel = session.run(CHANNEL, deadline).get(0);
+        if (channel.isEmpty()) {
+            return;
         }
         long delay = channel.number(0, "DESIRED_DELAY", 0);
         if (delay > 0) {
@@ -102,9 +136,17 @@ final class MysqlFitness {
         }
     }
 
-    static void started(Session session, String user, long deadline, Findings found) throws SqlProblem {
-        List<Rows> results = session.run(STARTED + ";" + Rights.sql(user), deadline);
-        Rights rights = new Rights(results.get(2));
+    /** Judges what stays fixed until the server's next start. */
+    static void started(CheckRunner checks, String user) throws SqlProblem {
+        checks.blocking(
+                "privileges for the agent", (session, deadline, found) -> privileges(session, user, deadline, found));
+        checks.advisory("performance_schema setting", MysqlFitness::performanceSchema);
+        startOptions(checks, "replica_skip_errors", "SHOW BINARY LOG STATUS");
+    }
+
+    private static void privileges(Session session, String user, long deadline, Findings found) throws SqlProblem {
+        List<Rows> results = session.run(SCHEDULER + ";" + Rights.sql(user), deadline);
+        Rights rights = new Rights(results.get(1));
         rights.judge(PROMOTION, MysqlEngine.PRIVILEGES, found);
         String grant = rights.grant(List.of("EVENT", "SET_ANY_DEFINER"));
         if (!results.get(0).named("event_scheduler").equals("DISABLED") && !grant.isEmpty()) {
@@ -113,24 +155,49 @@ final class MysqlFitness {
                     "Scheduled events, if there are any, do not run after a switch, because the agent lacks the privileges to enable them.",
                     "Run: " + grant));
         }
-        recovery(results.get(0), found);
-        if (results.get(0).named("performance_schema").equals("OFF")) {
+    }
+
+    private static void performanceSchema(Session session, long deadline, Findings found) throws SqlProblem {
+        Rows variables = session.run(
+                        "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','performance_schema')", deadline)
+                .get(0);
+        if (variables.named("performance_schema").equals("OFF")) {
             Problem since = Problem.warning(
                     ProblemCode.UNSAFE_SERVER_SETTING,
                     "performance_schema is OFF (must be ON), so the agent cannot see replication filters and locks.",
                     Findings.configure("performance_schema=ON"));
-            if (isPrimary(results.get(0))) {
+            if (isPrimary(variables)) {
                 found.problem(since);
             } else {
                 found.lastChoice(since);
             }
         }
-        skippedErrors(results.get(0), "replica_skip_errors", found);
-        loggedDatabases(results.get(1), found);
+    }
+
+    /**
+     * Judges the start options that block a promotion, on MySQL and MariaDB.
+     *
+     * @param skipErrors the name of the variable that lists the errors which the applier skips
+     * @param logStatus the statement that shows the binary log's filters
+     */
+    static void startOptions(CheckRunner checks, String skipErrors, String logStatus) throws SqlProblem {
+        checks.blocking(
+                "binary log filters",
+                (session, deadline, found) ->
+                        loggedDatabases(session.run(logStatus, deadline).get(0), found));
+        checks.blocking("start options", (session, deadline, found) -> {
+            Rows variables = session.run(
+                            "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','innodb_force_recovery','"
+                                    + skipErrors + "')",
+                            deadline)
+                    .get(0);
+            recovery(variables, found);
+            skippedErrors(variables, skipErrors, found);
+        });
     }
 
     /** Judges the binary log's database filters, on MySQL and MariaDB. No replica gets changes that aren't in the binary log. */
-    static void loggedDatabases(Rows log, Findings found) {
+    private static void loggedDatabases(Rows log, Findings found) {
         for (String name : List.of("Binlog_Do_DB", "Binlog_Ignore_DB")) {
             String databases = log.isEmpty() ? "" : log.text(0, name);
             if (!databases.isEmpty()) {
@@ -181,7 +248,7 @@ final class MysqlFitness {
     }
 
     /** Judges innodb_force_recovery, on MySQL and MariaDB. */
-    static void recovery(Rows variables, Findings found) {
+    private static void recovery(Rows variables, Findings found) {
         long level = variables.number("innodb_force_recovery", 0);
         if (level > 0) {
             found.obstacleIf(
@@ -218,7 +285,7 @@ final class MysqlFitness {
     }
 
     /** Reports errors that the applier is configured to skip, under the variable's name on MySQL or MariaDB. */
-    static void skippedErrors(Rows variables, String name, Findings found) {
+    private static void skippedErrors(Rows variables, String name, Findings found) {
         String skipped = variables.named(name);
         if (!skipped.isEmpty() && !skipped.equals("OFF")) {
             found.obstacle(Problem.warning(

@@ -128,8 +128,13 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** The number of semi-sync replicas when {@link #replicaHosts} was read. Confined to the thread that reads it. */
     private int replicaHostsCount;
 
-    /** The problems that the keeper thread has found in the settings. */
-    private volatile List<Problem> checked = List.of();
+    /** The checks of each round of the keeper thread, and those that it runs once a minute. */
+    private final CheckRunner frequentChecks;
+
+    private final CheckRunner slowChecks;
+
+    /** The problem of a login for the checks that the server rejected; null if the last one succeeded. */
+    private volatile @Nullable Problem checkLogin;
 
     /** The setup that the masters compare with other members'. */
     private volatile Setup setup = Setup.UNKNOWN;
@@ -161,6 +166,8 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         this.command = new Line(settings);
         this.slow = new Line(settings);
         this.judging = new Line(settings);
+        this.frequentChecks = new CheckRunner(settings, JUDGE_NANOS, this::queryFailed);
+        this.slowChecks = new CheckRunner(settings, CHECK_LIMIT_NANOS, this::queryFailed);
         this.fenceFirst = new Line(settings);
         this.fenceSecond = new Line(settings);
         this.reset = new ConnectionReset(settings.address());
@@ -219,10 +226,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * Judges the settings that can change while the server runs. Reports those that keep it from being a primary, or its replicas from
      * having all its data.
      */
-    abstract void judge(Session session, long deadlineNanos, Findings found) throws SqlProblem;
+    abstract void judge(CheckRunner checks) throws SqlProblem;
 
     /** Judges, in the same way, the settings that stay fixed until the server's next start. */
-    abstract void judgeStart(Session session, long deadlineNanos, Findings found) throws SqlProblem;
+    abstract void judgeStart(CheckRunner checks) throws SqlProblem;
 
     /** The statement that starts a stopped applier. */
     abstract String startApplierSql();
@@ -838,7 +845,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         replication = null;
         acknowledgersSet();
         turnedAway.forget();
-        checked = List.of();
+        checkLogin = null;
         setup = Setup.UNKNOWN;
         judged = new Findings();
         judgedStart = new Findings();
@@ -899,7 +906,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                 problems.add(queryFailed("replication status", e));
             }
         }
-        problems.addAll(checked);
+        addIfAny(problems, checkLogin);
         addIfAny(problems, canary.unavailable());
         addIfAny(problems, canary.asRoot());
         addIfAny(problems, reset.unavailable());
@@ -1028,7 +1035,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                     Endpoint now = seen == null ? null : seen.source();
                     boolean another = !Objects.equals(now, source);
                     source = now;
-                    if (fresh || another || System.nanoTime() - nextCheckNanos >= 0) {
+                    if (fresh || another || slowChecks.incomplete() || System.nanoTime() - nextCheckNanos >= 0) {
                         checkSettings(server);
                         nextCheckNanos = System.nanoTime() + CHECK_NANOS;
                     }
@@ -1041,28 +1048,25 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             }
             LockSupport.parkNanos(this, KEEP_NANOS);
         }
+        frequentChecks.close();
+        slowChecks.close();
     }
 
-    /** Judges the server's settings. If the server doesn't answer, the earlier findings stay. */
+    /** Judges the server's settings. If the agent cannot log in, the earlier findings stay. */
     private void judge(ServerProcess server) throws SqlProblem {
-        long deadline = System.nanoTime() + JUDGE_NANOS;
-        Findings found = new Findings();
-        disks.problems().forEach(found::problem);
+        frequentChecks.begin(server);
         try {
-            judging.with(server, deadline, session -> {
-                judge(session, deadline, found);
-                return server;
-            });
+            judge(frequentChecks);
         } catch (SqlProblem e) {
             if (e.kind() == SqlProblem.Kind.LOST) {
                 throw e;
             }
+            // The slow checks report a rejected login.
             LOG.debug("judging the server's settings", e);
-            if (e.kind() == SqlProblem.Kind.NO_ANSWER) {
-                return;
-            }
-            found.problem(queryFailed("settings", e));
+            return;
         }
+        Findings found = frequentChecks.findings();
+        disks.problems().forEach(found::problem);
         if (watched.server() == server) {
             judged = found;
         }
@@ -1077,10 +1081,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             }
             readReplicaHosts(server, deadline);
         } catch (SqlProblem e) {
-            if (e.kind() != SqlProblem.Kind.REFUSED) {
+            if (e.kind() == SqlProblem.Kind.LOST) {
                 throw e;
             }
-            // Mostly a privilege is missing, which the check of the settings tells.
+            // Mostly commits wait, or a privilege is missing. The checks that follow report that, and must still run.
             LOG.debug("looking at binary logs and channels", e);
         }
     }
@@ -1130,32 +1134,35 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     /** Checks the settings on a session of its own: these statements are slower than the ones that everything else waits for. */
     private void checkSettings(ServerProcess server) throws SqlProblem {
-        try (Line line = new Line(settings)) {
-            long deadline = System.nanoTime() + CHECK_LIMIT_NANOS;
-            Findings start = new Findings();
-            Accounts accounts = new Accounts(settings, this instanceof MariadbEngine);
-            Tables tables = new Tables(settings.dataDirectory(), this instanceof MariadbEngine);
-            List<Problem> found = line.with(server, deadline, session -> {
-                List<Problem> problems = new ArrayList<>(check(session, deadline));
-                problems.addAll(Weaknesses.of(settings, this instanceof MariadbEngine, session, deadline));
-                InitFile.judge(session.run(InitFile.SQL, deadline).get(0), problems);
-                Directories.watch(session.run(Directories.SQL, deadline).get(0), disks);
-                judgeStart(session, deadline, start);
-                accounts.read(session.run(accounts.sql(), deadline).get(0), session.serverVersion());
-                if (accounts.seesOthers()) {
-                    accounts.readRoles(session.run(accounts.rolesSql(), deadline));
-                    tables.judge(session.run(tables.sql(), deadline), problems);
-                }
-                problems.addAll(accounts.problems());
-                return problems;
-            });
+        boolean mariadb = this instanceof MariadbEngine;
+        slowChecks.begin(server);
+        try {
+            slowChecks.advisory(
+                    "durability settings",
+                    (session, deadline, found) -> found.problems().addAll(check(session, deadline)));
+            slowChecks.advisory(
+                    "security settings",
+                    (session, deadline, found) ->
+                            found.problems().addAll(Weaknesses.of(settings, mariadb, session, deadline)));
+            slowChecks.advisory(
+                    "init_file",
+                    (session, deadline, found) ->
+                            InitFile.judge(session.run(InitFile.SQL, deadline).get(0), found.problems()));
+            slowChecks.advisory(
+                    "directories",
+                    (session, deadline, found) -> Directories.watch(
+                            session.run(Directories.SQL, deadline).get(0), disks));
+            judgeStart(slowChecks);
+            Setup present = checkAccountsAndTables(mariadb);
             if (watched.server() == server) {
-                checked = found;
-                judgedStart = start;
-                // Each agent looks at its own time: what has just changed, replicas may not have been asked for yet.
-                Setup present = tables.addTo(accounts.setup());
-                setup = setupBefore == null ? present : present.settledSince(setupBefore);
-                setupBefore = present;
+                checkLogin = null;
+                judgedStart = slowChecks.findings();
+                if (present != null) {
+                    // Each agent looks at its own time: what has just changed, replicas may not have been asked for
+                    // yet.
+                    setup = setupBefore == null ? present : present.settledSince(setupBefore);
+                    setupBefore = present;
+                }
             }
         } catch (SqlProblem e) {
             if (e.kind() != SqlProblem.Kind.REFUSED || tooManyConnections(e)) {
@@ -1163,10 +1170,36 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             }
             LOG.debug("checking the server's settings", e);
             if (watched.server() == server) {
-                checked = List.of(
-                        SqlProblem.OF_ACCOUNTS.contains(e.code()) ? loginRejected(e) : queryFailed("settings", e));
+                checkLogin = SqlProblem.OF_ACCOUNTS.contains(e.code()) ? loginRejected(e) : queryFailed("settings", e);
             }
+        } finally {
+            // Each round also tests that the agent can still log in.
+            slowChecks.disconnect();
         }
+    }
+
+    /** Returns the setup that the masters compare; null if the accounts could not be read completely. */
+    private @Nullable Setup checkAccountsAndTables(boolean mariadb) throws SqlProblem {
+        Accounts accounts = new Accounts(settings, mariadb);
+        Tables tables = new Tables(settings.dataDirectory(), mariadb);
+        boolean complete = slowChecks.advisory("accounts", (session, deadline, found) -> {
+            accounts.read(session.run(accounts.sql(), deadline).get(0), session.serverVersion());
+            found.problems().addAll(accounts.problems());
+        });
+        if (complete && accounts.seesOthers()) {
+            complete = slowChecks.advisory("roles", (session, deadline, found) -> {
+                int known = accounts.problems().size();
+                accounts.readRoles(session.run(accounts.rolesSql(), deadline));
+                accounts.problems().stream().skip(known).forEach(found::problem);
+            });
+        }
+        // Without SELECT ON mysql.* the check of the accounts has reported that privilege.
+        if (!complete || accounts.seesOthers()) {
+            slowChecks.advisory(
+                    "tables",
+                    (session, deadline, found) -> tables.judge(session.run(tables.sql(), deadline), found.problems()));
+        }
+        return complete ? tables.addTo(accounts.setup()) : null;
     }
 
     private Problem loginRejected(SqlProblem e) {
@@ -1554,6 +1587,12 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** The newest replication state; null before the first probe. */
     final @Nullable Replication lastReplication() {
         return replication;
+    }
+
+    /** True if the newest probe found a source on the group's own channel. */
+    final boolean hasSource() {
+        Replication now = replication;
+        return now != null && now.source() != null;
     }
 
     /** How long ago the source was heard, in ms; -1 where it never was. */
