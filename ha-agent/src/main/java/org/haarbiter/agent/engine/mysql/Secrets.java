@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Removes passwords from the server's messages about statements that contain them. */
+/** Removes passwords from statements, and from the server's messages about them. */
 final class Secrets {
     private static final Pattern PASSWORD = Pattern.compile(
             "(?:PASSWORD\\s*=|IDENTIFIED\\s+BY)\\s*'((?:[^'\\\\]|''|\\\\.)*)'",
@@ -31,6 +31,13 @@ final class Secrets {
             found.add(written.replace("''", "'").replaceAll("\\\\(.)", "$1"));
         }
         return found;
+    }
+
+    /** The statement with each password replaced. */
+    static String masked(String sql) {
+        return PASSWORD.matcher(sql)
+                .replaceAll(
+                        found -> Matcher.quoteReplacement(sql.substring(found.start(), found.start(1)) + HIDDEN + "'"));
     }
 
     /** The server's message without the secrets, and without the statement. */

@@ -90,6 +90,8 @@ final class Session implements AutoCloseable {
     /** The passwords in the statements under way, which must appear in no message. The statements themselves aren't kept. */
     private List<String> secrets = List.of();
 
+    private final ChangeLog changeLog = new ChangeLog();
+
     private Expected expected = Expected.HEAD;
     private int columnsLeft;
     private Rows rows = new Rows();
@@ -315,6 +317,8 @@ final class Session implements AutoCloseable {
         results = new ArrayList<>();
         sequence = 0;
         write(packet);
+        // After the write, so that the server works while the line is logged.
+        changeLog.sent(sql);
     }
 
     /** The results of what was sent: one for each statement, empty for those without rows. */
@@ -365,6 +369,7 @@ final class Session implements AutoCloseable {
         int head = packet.length == 0 ? -1 : packet[0] & 0xff;
         if (head == 0xff) {
             outstanding = false;
+            changeLog.rejected();
             throw refusal(packet);
         }
         boolean end = head == 0xfe && packet.length < 9;

@@ -1450,7 +1450,11 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     /** Ends the connections that the server has opened to that port elsewhere; -1 where the agent can't. */
     final int resetOutgoing(int port, ServerProcess server) {
-        return reset.resetOutgoing(port, server);
+        int count = reset.resetOutgoing(port, server);
+        if (count > 0) {
+            LOG.info("changing the server: {} of its connections to port {} are reset", count, port);
+        }
+        return count;
     }
 
     final boolean resets() {
