@@ -248,6 +248,23 @@ public record Sighting(
         return with(guard, problems, other);
     }
 
+    /** A copy whose {@link #historyComplete} is false. */
+    public Sighting withIncompleteHistory() {
+        return new Sighting(
+                speaker,
+                server,
+                replication,
+                epochs,
+                acknowledgements,
+                new Contents(false, rebuilding(), surplus()),
+                priority,
+                peering,
+                guard,
+                node,
+                problems,
+                fitness);
+    }
+
     /** A copy with another guard. */
     public Sighting withGuard(Guard other) {
         return with(other, problems, fitness);

@@ -343,6 +343,16 @@ final class SimServer extends SimProcess {
         }
     }
 
+    int logLength() {
+        return log.size();
+    }
+
+    /** Replaces the data of a stopped SQL primary by a snapshot that was taken when its log had this length. */
+    void restore(int logLength) {
+        keep(List.copyOf(log.subList(0, Math.min(logLength, log.size()))));
+        unacknowledgedAtCrash = 0;
+    }
+
     private void keep(List<Long> all) {
         forget();
         log.addAll(all);

@@ -30,6 +30,11 @@ public final class Simulation {
 
     private static final int ISOLATION_STEP = 20;
 
+    /** Seeds that end in this digit also restore primaries from older snapshots. */
+    static final int RESTORE_FAULTS_FIRST_SEED = 7;
+
+    static final int RESTORE_FAULTS_STEP = 10;
+
     private static final long SECOND = 1_000_000_000L;
     private static final long PATIENCE = 8 * SECOND;
 
@@ -89,7 +94,12 @@ public final class Simulation {
         String invariant = null;
         String sentence = "";
         try {
-            play(world, chance, fleet > 0, seed % ISOLATION_STEP == ISOLATION_FIRST_SEED);
+            play(
+                    world,
+                    chance,
+                    fleet > 0,
+                    seed % ISOLATION_STEP == ISOLATION_FIRST_SEED,
+                    seed % RESTORE_FAULTS_STEP == RESTORE_FAULTS_FIRST_SEED);
         } catch (Truth.Violation e) {
             invariant = e.invariant;
             sentence = String.valueOf(e.getMessage());
@@ -142,7 +152,7 @@ public final class Simulation {
                         Drills.KILL);
     }
 
-    private static void play(World world, Chance chance, boolean storm, boolean isolation) {
+    private static void play(World world, Chance chance, boolean storm, boolean isolation, boolean restores) {
         Faults faults = new Faults(world, chance.split("faults"));
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
@@ -152,6 +162,9 @@ public final class Simulation {
         }
         if (isolation) {
             faults.isolatePrimary(chance.split("isolation"), safety);
+        }
+        if (restores) {
+            new RestoreFaults(world, faults, chance.split("restore-faults")).start();
         }
         if (storm) {
             faults.storm(safety);

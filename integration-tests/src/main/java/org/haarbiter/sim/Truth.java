@@ -343,9 +343,9 @@ final class Truth {
             about.lossAccepted = false;
             about.diverged = true;
         }
-        if (group.kind == PositionKind.MARIADB_GTID
+        if ((group.kind == PositionKind.MARIADB_GTID || group.restored)
                 && about.acknowledged.removeIf(t -> group.servers.stream().noneMatch(any -> any.holds(t)))) {
-            // A restart took it from each server that had it.
+            // A restart or a restore took it from each server that had it.
             world.count("acknowledged-and-nowhere");
         }
         for (long transaction : about.acknowledged) {

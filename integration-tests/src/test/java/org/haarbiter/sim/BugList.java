@@ -34,6 +34,14 @@ final class BugList {
     }
 
     static final List<Bug> USUAL = List.of(
+            new Bug(
+                    "a restarted primary is trusted without its replicas, though it was restored from a snapshot",
+                    master("rules/Holders"),
+                    List.of(" && !needsReplicasProof(group, primary);", ";"),
+                    Simulation.RESTORE_FAULTS_FIRST_SEED,
+                    Simulation.RESTORE_FAULTS_STEP,
+                    2_000,
+                    LOST_WRITE),
             probeBug(
                     "a partial probe response confirms a seal with an old position",
                     LOST_WRITE,

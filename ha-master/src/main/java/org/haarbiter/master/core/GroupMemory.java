@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.hearing.ClusterSightings;
 import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.HighWaterMarks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.PositionHistory;
 import org.haarbiter.master.core.hearing.Remembered;
@@ -57,6 +58,7 @@ final class GroupMemory {
 
     private final TreeMap<String, Long> granted = new TreeMap<>();
     private final PositionHistory history = new PositionHistory();
+    private final HighWaterMarks marks = new HighWaterMarks();
     private final SwitchTimes times = new SwitchTimes();
     private final Returns returns = new Returns();
 
@@ -156,8 +158,15 @@ final class GroupMemory {
                     gaps.computeIfAbsent(said.member(), m -> new RecentLongest())
                             .add(arrivedNanos - last.arrivedNanos(), arrivedNanos);
                 }
-                remember(Heard.next(last, said, arrivedNanos, looked));
-                if (last == null || !goesOn || isNews(last, said, arrivedNanos)) {
+                Heard next = Heard.next(last, said, arrivedNanos, looked);
+                if (group != null) {
+                    next = marks.check(group, next, heard.get(group.primary()));
+                }
+                remember(next);
+                if (last == null
+                        || !goesOn
+                        || next.lostAppliedTransactions() != last.lostAppliedTransactions()
+                        || isNews(last, next.sighting(), arrivedNanos)) {
                     attention.news();
                 }
             }
@@ -205,6 +214,7 @@ final class GroupMemory {
     /** Forgets the members' reports, after they made a rule fail. A report counts again only once its member has repeated it. */
     void forgetHeard() {
         attention.news();
+        heard.keySet().forEach(marks::forget);
         heard.clear();
         clusters.clear();
         history.clear();
@@ -317,6 +327,7 @@ final class GroupMemory {
             if (!group.members().containsKey(member)) {
                 // What lease it may still have stays known.
                 heard.remove(member);
+                marks.forget(member);
                 clusters.remove(member);
             }
         }

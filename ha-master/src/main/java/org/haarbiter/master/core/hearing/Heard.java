@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param arrivedNanos when the report arrived
  * @param lookedNanos a time before the probe that the sighting reports, valid if the sighting's term is the present one; {@link
  *     Long#MIN_VALUE} while no such time is known
+ * @param missedMark the member's high-water mark while the member has less than that; otherwise null
  */
 public record Heard(
         Sighting sighting,
@@ -27,7 +28,8 @@ public record Heard(
         Position purged,
         Since since,
         long arrivedNanos,
-        long lookedNanos) {
+        long lookedNanos,
+        HighWaterMarks.@Nullable Mark missedMark) {
     /**
      * When the things that the member says now were first heard.
      *
@@ -91,7 +93,8 @@ public record Heard(
                             sighting.writable() ? Long.MAX_VALUE : arrivedNanos,
                             sighting.openEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE),
                     arrivedNanos,
-                    lookedNanos);
+                    lookedNanos,
+                    null);
         }
         Sighting last = before.sighting();
         boolean sameInstance = last.instance().equals(sighting.instance());
@@ -137,7 +140,19 @@ public record Heard(
                                         ? before.since().openedNanos()
                                         : arrivedNanos),
                 arrivedNanos,
-                lookedNanos);
+                lookedNanos,
+                null);
+    }
+
+    /** This report for a member that has less than it once had. Its history is incomplete, whatever its agent reports. */
+    Heard below(HighWaterMarks.Mark mark) {
+        return new Heard(
+                sighting.withIncompleteHistory(), received, applied, purged, since, arrivedNanos, lookedNanos, mark);
+    }
+
+    /** True if the member is missing transactions that it had applied, as after a restore from an older snapshot. */
+    public boolean lostAppliedTransactions() {
+        return missedMark != null && !received.covers(missedMark.applied());
     }
 
     private static boolean tooFew(Sighting sighting) {

@@ -191,7 +191,8 @@ public final class Choice {
                             + " nowhere");
         }
         return new Hold(
-                "no proof that nothing is lost: " + (gap != null ? gap : noCandidate(sealed)), Advice.overrides(view));
+                "no proof that nothing is lost: " + (gap != null ? gap : noCandidate(sealed)) + restores(view, sealed),
+                Advice.overrides(view));
     }
 
     /**
@@ -212,6 +213,11 @@ public final class Choice {
         Verdict outage = field.another() ? null : Outage.check(view, sealing, sealed);
         if (outage != null) {
             return outage;
+        }
+        if (!sealing.acceptDataLoss()) {
+            candidates = candidates.stream()
+                    .filter(candidate -> !Holders.unconfirmedAfterLoss(view, candidate))
+                    .toList();
         }
         if (!sealing.acceptDataLoss() && !candidates.isEmpty() && Holders.mayHoldMore(group, sealed)) {
             List<Heard> whole = candidates.stream()
@@ -292,9 +298,10 @@ public final class Choice {
         }
         return old != null
                         && Candidacy.mayBeAgain(view, old, sealing)
+                        && (sealing.acceptDataLoss() || !Holders.unconfirmedAfterLoss(view, old))
                         && Holders.coversAll(view, old.received(), sealed)
                 ? choose(view, old, old.received(), sealed, "no replica could take over, and it is back")
-                : new Hold(noCandidate(sealed), Advice.overrides(view));
+                : new Hold(noCandidate(sealed) + restores(view, sealed), Advice.overrides(view));
     }
 
     /**
@@ -333,6 +340,31 @@ public final class Choice {
         return beyond.isEmpty() ? "" : "; lost at least " + beyond.words();
     }
 
+    /** Names the members that were or may have been restored, and the members to start, as the end of a sentence; empty if none was. */
+    private static String restores(View view, List<Heard> sealed) {
+        Group group = view.adopted();
+        StringBuilder text = new StringBuilder();
+        List<String> absent = new ArrayList<>();
+        for (String member : group.members().keySet()) {
+            Heard heard = view.heardOf(member);
+            if (heard == null || !view.in(ServerState.RUNNING, member)) {
+                absent.add(member);
+            } else if (heard.lostAppliedTransactions()) {
+                text.append(
+                        "; " + member + " has less data than it reported before, as after a restore from a snapshot");
+            } else if (member.equals(group.primary())
+                    && Holders.needsReplicasProof(group, heard)
+                    && Holders.gapInProof(view, sealed) != null) {
+                text.append("; " + member + " was restarted, so its replicas must prove that its data is current");
+            }
+        }
+        // The advice that follows names this member already.
+        absent.remove(group.history().lineage().opened());
+        return text.isEmpty() || absent.isEmpty()
+                ? text.toString()
+                : text + ". Start the server and agent of " + String.join(", ", absent);
+    }
+
     private static String noCandidate(List<Heard> sealed) {
         return sealed.isEmpty()
                 ? "no replica is sealed"
@@ -343,9 +375,10 @@ public final class Choice {
         Group group = view.adopted();
         TreeSet<String> behind = new TreeSet<>();
         // The followers of a primary hold nothing that it lacks, unless it has lost something itself; of other
-        // members only the final positions count.
+        // members only the final positions count. A restarted SQL server may have been restored unnoticed.
         boolean whole = candidate.sighting().member().equals(group.primary())
                 && upTo.covers(candidate.received())
+                && !(group.positionKind().ofTransactions() && Holders.restarted(group, candidate))
                 && (candidate.sighting().historyComplete()
                         || candidate.sighting().fitness().lostMillis() == 0);
         if (whole || group.phase() instanceof Phase.Draining) {

@@ -323,7 +323,10 @@ public final class Goals {
         List<Member> donors = new ArrayList<>();
         for (Member follower : group.followers()) {
             Heard last = heard.get(follower.name());
-            if (last != null && last.sighting().state() == ServerState.RUNNING && last.replicates()) {
+            if (last != null
+                    && last.sighting().state() == ServerState.RUNNING
+                    && last.replicates()
+                    && !last.lostAppliedTransactions()) {
                 donors.add(follower);
             }
         }

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.HighWaterMarks;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -40,6 +41,47 @@ final class Holders {
     }
 
     /**
+     * True if the primary's own report proves that it has every write that it acknowledged. A restarted server may have been restored from
+     * a snapshot, which neither its agent nor a restarted master can detect. So if commits waited for replicas, these must prove it.
+     */
+    private static boolean trustsOwnHistory(Group group, Heard primary) {
+        return primary.sighting().historyComplete() && !needsReplicasProof(group, primary);
+    }
+
+    static boolean needsReplicasProof(Group group, Heard primary) {
+        return group.losslessByAcknowledgements() && group.commitsWait() && restarted(group, primary);
+    }
+
+    static boolean restarted(Group group, Heard primary) {
+        return !primary.sighting().instance().equals(group.primaryInstance());
+    }
+
+    /** True if the member has lost transactions that it had applied, and a member that may still have them has not reported. */
+    static boolean unconfirmedAfterLoss(View view, Heard heard) {
+        return heard.lostAppliedTransactions()
+                && !view.adopted().members().keySet().stream().allMatch(member -> {
+                    Heard other = Stopped.cutOff(view, member);
+                    return other != null && coversAll(view, heard.received(), List.of(other));
+                });
+    }
+
+    /** True if the position has the acknowledged writes that members were seen to apply and have lost since. */
+    private static boolean coversLostWrites(Group group, Position position, List<Heard> all) {
+        for (Heard heard : all) {
+            String name = heard.sighting().member();
+            HighWaterMarks.Mark mark = heard.missedMark();
+            // Crash recovery may remove a primary's commits that waited in vain. The replicas' marks have the others.
+            boolean counts = name.equals(group.primary())
+                    ? !group.commitsWait()
+                    : group.member(name).standing() == Standing.FOLLOWING;
+            if (mark != null && counts && !position.covers(group.acknowledged(mark.applied()))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
      * The old primary, if it is back, fenced, and may be the candidate: it holds all that the sealed followers have. A restart may have
      * cost it writes that it had acknowledged. Then enough followers must be sealed, since one of them acknowledged each write too.
      */
@@ -48,7 +90,7 @@ final class Holders {
         Heard from = view.heardOf(group.primary());
         return from != null
                         && from.fenced(group.epoch())
-                        && (from.sighting().historyComplete()
+                        && (trustsOwnHistory(group, from)
                                 || (group.losslessByAcknowledgements() && gapInProof(view, sealed) == null))
                         && coversAll(view, from.received(), sealed)
                         && from.received().covers(group.positionKind().parse(group.floor()))
@@ -85,7 +127,7 @@ final class Holders {
             // it.
             boolean knowsAll = given != null
                     && given.fenced(group.epoch())
-                    && given.sighting().historyComplete()
+                    && trustsOwnHistory(group, given)
                     && heard.received().covers(group.promised(given.received()));
             if (knowsAll || (wroteLast && group.losslessByAcknowledgements() && gapInProof(view, sealed) == null)) {
                 if (wroteLast) {
@@ -122,6 +164,7 @@ final class Holders {
         List<Heard> newest = (most.isEmpty() ? holdingWhatWasAcknowledged(view, all) : most)
                 .stream()
                         .filter(heard -> Candidacy.mayBe(view, heard, sealing)
+                                && coversLostWrites(group, heard.received(), all)
                                 && heard.received().covers(group.positionKind().parse(group.floor())))
                         .toList();
         return newest.isEmpty() ? null : Preference.best(view, newest);

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.HighWaterMarks;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Act;
 import org.haarbiter.master.core.rules.Verdict.Pass;
@@ -127,6 +128,7 @@ final class Membership {
         List<Member> others = group.followers().stream()
                 .filter(m -> !m.name().equals(name) && !view.in(ServerState.DEAD, m.name()))
                 .toList();
+        HighWaterMarks.Mark mark = last.missedMark();
         return primary != null
                 // Or a proof would miss it: it isn't gone before the primary says so.
                 && (group.durability() != Durability.LOSSLESS
@@ -138,6 +140,7 @@ final class Membership {
                             && view.in(ServerState.RUNNING, m.name())
                             && view.saidToThisLeader(heard)
                             && heard.sighting().historyComplete()
+                            && (mark == null || heard.received().covers(group.promised(mark.received())))
                             && heard.received().covers(group.promised(last.received()));
                 });
     }
