@@ -159,7 +159,7 @@ public final class Answering<P> {
      */
     public @Nullable Problem heard(Heartbeat heartbeat, long arrivedNanos, P path) {
         Problem refusal = arbiter.heard(heartbeat, arrivedNanos);
-        if (refusal != null || !heartbeat.sighting().reached()) {
+        if (refusal != null || !heartbeat.sighting().reached() || !arbiter.accepts(heartbeat)) {
             // An agent that doesn't reach its server could keep no promise that an answer would ask of it.
             return refusal;
         }

@@ -159,6 +159,12 @@ public final class Arbiter {
                         .about(sighting.member());
     }
 
+    /** True if a heartbeat that was {@linkplain #heard recorded} comes from the agent process whose reports count. No other is answered. */
+    public boolean accepts(Heartbeat heartbeat) {
+        GroupMemory memory = memories.get(heartbeat.sighting().group());
+        return memory != null && memory.accepts(heartbeat);
+    }
+
     /**
      * Records that every authoritative DNS server was read back with the names of this epoch.
      *

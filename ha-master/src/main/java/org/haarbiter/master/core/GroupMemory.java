@@ -123,7 +123,7 @@ final class GroupMemory {
     /**
      * Records a heartbeat.
      *
-     * @return the reason why the heartbeat is rejected; null if it is accepted
+     * @return the reason why the heartbeat is rejected; null if it is accepted or deferred
      */
     @Nullable
     Problem heard(Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
@@ -137,11 +137,16 @@ final class GroupMemory {
             return null;
         }
         speechless.reached(heartbeat);
-        if (voices.rivals(heartbeat, arrivedNanos, silenceNanos)) {
+        Voices.Admission admission = voices.admit(heartbeat, adopted, arrivedNanos, listeningSinceNanos, silenceNanos);
+        if (admission == Voices.Admission.DEFER) {
+            return null;
+        }
+        if (admission == Voices.Admission.REJECT) {
             return Problem.warning(
                             ProblemCode.DUPLICATE_AGENT,
-                            "Two agents report for " + sighting.agentName() + " of group " + sighting.group() + ".",
-                            "Stop one of them.")
+                            "Two agents report for " + sighting.agentName() + " of group " + sighting.group()
+                                    + ". The agent of the server at " + sighting.address() + " is ignored.",
+                            "Stop it, or give it its own member name. If it is meant to replace the other agent, stop that one and restart this one.")
                     .about(sighting.member());
         }
         boolean goesOn = voices.goesOn(heartbeat);
@@ -178,6 +183,11 @@ final class GroupMemory {
                     .about(sighting.member());
         }
         return null;
+    }
+
+    /** True if the heartbeat comes from the agent process whose reports count. */
+    boolean accepts(Heartbeat heartbeat) {
+        return voices.goesOn(heartbeat);
     }
 
     /** The sighting of the whole member that follows from one agent's sighting; null if that tells nothing about the member. */

@@ -48,10 +48,14 @@ class AnsweringTest {
     private final Answering<String> answering = new Answering<>(arbiter, GAP, STEADY_GAP);
 
     private void hear(String member, long sequence) {
+        hear(member, 1, "process", sequence);
+    }
+
+    private void hear(String member, long session, String process, long sequence) {
         Sighting sighting = new Sighting(
                 new Sighting.Speaker(
                         "g", member, "north", "mysql", PositionKind.MYSQL_GTID, new Endpoint(member, 3306)),
-                new ServerStatus(ServerState.RUNNING, "", "process", "server-of-" + member, "8.4", false),
+                new ServerStatus(ServerState.RUNNING, "", process, "server-of-" + member, "8.4", false),
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new Sighting.Epochs(0, 0, 0, 0, 0),
                 new Acknowledgements(-1, 0, -1),
@@ -62,7 +66,7 @@ class AnsweringTest {
                 null,
                 List.of(),
                 Fitness.UNKNOWN);
-        assertThat(answering.heard(new Heartbeat(1, sequence, sighting), sequence, member))
+        assertThat(answering.heard(new Heartbeat(session, sequence, sighting), sequence, member))
                 .isNull();
     }
 
@@ -102,6 +106,18 @@ class AnsweringTest {
         answering.ended(round(100), false);
         answering.tick();
         assertThat(answers()).isEmpty();
+    }
+
+    @Test
+    void aSecondAgentBesideAnotherServerIsNotAnsweredButARestartedAgentIs() {
+        answering.leaderStarted(1, 0);
+        hear("a", 1);
+        hear("a", 2, "clone", 2);
+        answering.ended(round(100), true);
+        assertThat(answers()).containsExactly("a 1");
+        hear("a", 3, "process", 3);
+        answering.ended(round(200), true);
+        assertThat(answers()).containsExactly("a 3");
     }
 
     @Test

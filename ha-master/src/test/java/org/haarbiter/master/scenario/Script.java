@@ -401,7 +401,7 @@ final class Script {
             Arbiter arbiter = master.getValue();
             Problem problem = arbiter.heard(heartbeat, nanos());
             if (arbiter == leader) {
-                answered = true;
+                answered = problem == null && arbiter.accepts(heartbeat);
                 if (problem != null) {
                     say("not believed: " + problem);
                 }
