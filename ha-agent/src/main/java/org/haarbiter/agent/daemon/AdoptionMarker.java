@@ -35,10 +35,19 @@ final class AdoptionMarker {
      * @param disk runs the file operations in order; they may block on the server's disk
      */
     AdoptionMarker(String group, String member, Supplier<@Nullable Path> directory, Executor disk) {
-        // Several Redis servers may share a directory.
-        this.name = ".ha-arbiter-adopted." + group + "." + member;
+        this.name = fileName(group, member);
         this.directory = directory;
         this.disk = disk;
+    }
+
+    /** Several Redis servers may share a directory, so the name includes the member. */
+    private static String fileName(String group, String member) {
+        return ".ha-arbiter-adopted." + group + "." + member;
+    }
+
+    /** True if the data directory has this member's marker, whichever process it names; false for a null directory. */
+    static boolean exists(String group, String member, @Nullable Path directory) {
+        return directory != null && Files.exists(directory.resolve(fileName(group, member)));
     }
 
     /**

@@ -50,7 +50,9 @@ final class StopHook {
      * @return false if the server must be fenced and may still accept writes
      */
     static boolean fence(AgentSettings settings, Engine engine, Duration limit) {
-        if (!EpochFile.exists(settings.stateDirectory())) {
+        if (!EpochFile.exists(settings.stateDirectory())
+                && !AdoptionMarker.exists(
+                        settings.identity().group(), settings.identity().member(), engine.dataDirectory())) {
             LOG.info("the server is left as it is: its member was never adopted");
             return true;
         }

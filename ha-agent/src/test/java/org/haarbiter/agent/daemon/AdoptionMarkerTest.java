@@ -29,7 +29,9 @@ class AdoptionMarkerTest {
     void theNextAgentFindsTheMarkerOnlyForTheSameMemberAndProcess() {
         AdoptionMarker first = newAgent("db1");
         first.update("boot/7/1", false, found::add);
+        assertThat(AdoptionMarker.exists("shop", "db1", data)).isFalse();
         first.update("boot/7/1", true, found::add);
+        assertThat(AdoptionMarker.exists("shop", "db1", data)).isTrue();
 
         newAgent("db1").update("boot/7/2", false, found::add);
         newAgent("db2").update("boot/7/1", false, found::add);
