@@ -132,7 +132,8 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 .password(Account.APPLICATION.password())
                 .build();
         JedisSocketFactory byName = () -> new DefaultJedisSocketFactory(new HostAndPort(
-                        cachedName.get().host(), cachedName.get().port()))
+                        Objects.requireNonNull(cachedName.get()).host(),
+                        cachedName.get().port()))
                 .createSocket();
         try (ConnectionPool pool = new ConnectionPool(new ConnectionFactory(byName, account))) {
             assertThatThrownBy(() -> writeThrough(pool)).hasMessageContaining("READONLY");

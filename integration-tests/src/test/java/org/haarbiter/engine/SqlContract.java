@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -645,7 +646,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             pool.setDataSource(new MysqlDataSource() {
                 @Override
                 public Connection getConnection() throws SQLException {
-                    return DriverManager.getConnection(cachedName.get().url(Account.APPLICATION));
+                    return DriverManager.getConnection(
+                            Objects.requireNonNull(cachedName.get()).url(Account.APPLICATION));
                 }
             });
             assertThat(writeThrough(pool, 1)).isZero();
