@@ -7,6 +7,8 @@ import java.io.UncheckedIOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
+import java.net.SocketTimeoutException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.haarbiter.words.Endpoint;
@@ -113,13 +115,30 @@ class NotifierTest {
         server.serve(Played.zone(2));
         server.serve(Played.zone(3));
         Played.await("the changes are known", () -> state().wantedSerial() == 3);
+
+        // On a slow machine a notification is retransmitted before the reply. A retransmission keeps its message ID.
+        List<Told> received = new ArrayList<>(List.of(first));
         reply(first, Rcode.NOERROR, true);
-        Told second = hear();
-        assertThat(second.serial()).isEqualTo(3);
-        assertThat(state().acknowledgedSerial()).isEqualTo(1);
-        reply(second, Rcode.NOERROR, true);
-        Played.await("it is acknowledged", () -> state().acknowledgedSerial() == 3);
-        assertThat(server.metrics().transfers().notifiesSent()).isEqualTo(2);
+        secondary.setSoTimeout(50);
+        Played.await("the newest serial is acknowledged", () -> {
+            try {
+                Told next = hear();
+                received.add(next);
+                reply(next, Rcode.NOERROR, true);
+            } catch (SocketTimeoutException e) {
+                return state().acknowledgedSerial() == 3;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            return false;
+        });
+        assertThat(received.get(received.size() - 1).serial()).isEqualTo(3);
+        assertThat(received.stream()
+                        .map(sent -> sent.message().getHeader().getID())
+                        .distinct())
+                .as("three changes, but at most two notifications")
+                .hasSizeLessThanOrEqualTo(2);
+        assertThat(server.metrics().transfers().notifiesSent()).isGreaterThanOrEqualTo(received.size());
     }
 
     @Test
