@@ -94,6 +94,8 @@ export const ACTS = {
   'remove-class': {title: 'Remove the class', does: 'Its name leaves the DNS. Clients that still use it find no server.', typed: true,
     more: about => ({trafficClass: {name: about.name, follows: '', pins: [], fallBack: ''}}), hactl: about => ['class', 'remove', about.group, about.name]},
   'remove-member': {title: 'Remove', does: 'The arbiter forgets a replica that is gone for good.', typed: true, hactl: plain('member', 'remove')},
+  'confirm-addresses': {title: 'Confirm new addresses', does: 'Replicas and clients are sent to these addresses. Check that the servers have really moved there.', typed: true,
+    more: (_, {changes}) => ({changes}), hactl: (about, {changes}) => ['member', 'confirm-address', about.group, ...changes.map(({member, to}) => `${member}=${to}`)]},
   'forget-group': {title: 'Forget', does: 'The arbiter forgets a group that is gone for good. Its names leave the DNS; its switch log stays.', typed: true, hactl: plain('group', 'forget')},
   'set-records': {title: 'Set records', does: 'These records replace all of the same name, type and region.',
     fields: {name: {label: 'Name, relative to the zone'}, type: {label: 'Type', of: ['A', 'AAAA', 'CNAME', 'SRV', 'TXT']}, lines: {label: 'Values, one a line', type: 'lines'},

@@ -78,9 +78,10 @@ const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'W
 /** @param {any} one */
 function acts(one) {
   const about = {group: one.name, epoch: one.epoch};
+  const changes = picture().data?.groups.find(each => each.name === one.name)?.addressChanges;
   return html`<div class="title"><p class="acts">${button('switchover', about)}${one.scheduled ? button('cancel-switchover', about) : nothing}
     ${one.pause ? nothing : button('pause', about)}${button('drill', about)}${links({group: one.name})}</p>
-    <p class="acts">${one.settings?.policy.drills === 'kill' ? button('drill-kill', about) : nothing}${button('failover', about)}</p></div>`;
+    <p class="acts">${changes?.length ? button('confirm-addresses', {...about, values: {changes}}) : nothing}${one.settings?.policy.drills === 'kill' ? button('drill-kill', about) : nothing}${button('failover', about)}</p></div>`;
 }
 
 /** @param {any} one */

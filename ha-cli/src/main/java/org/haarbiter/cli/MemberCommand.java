@@ -7,12 +7,13 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "member",
-        description = "Removes a member that is gone for good from its group.",
-        subcommands = {MemberCommand.Remove.class})
+        description = "Removes a member from its group, or confirms members' new addresses.",
+        subcommands = {MemberCommand.Remove.class, ConfirmAddressCommand.class})
 final class MemberCommand extends CommandOfCommands {
 
     MemberCommand() {
-        super("which one? hactl member remove GROUP MEMBER --reason TEXT");
+        super(
+                "which one? hactl member remove GROUP MEMBER --reason TEXT, or hactl member confirm-address GROUP --reason TEXT");
     }
 
     @Command(

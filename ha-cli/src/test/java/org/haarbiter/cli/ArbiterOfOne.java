@@ -104,7 +104,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
     static final class Server {
         final String group;
         final String name;
-        final Endpoint address;
+        Endpoint address;
         String site = "north";
         ServerState state = ServerState.RUNNING;
         String detail = "";
@@ -374,12 +374,24 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                 List.of());
     }
 
-    private synchronized <T> CompletableFuture<T> answer(boolean local, Callable<T> question) {
+    private void sendHeartbeats(String group) {
+        for (Server server : servers.subMap(group + "/", group + "/~").values()) {
+            if (server.heard) {
+                arbiter.heard(server.heartbeat(2 - cutOff(group)), System.nanoTime());
+            }
+        }
+    }
+
+    private <T> CompletableFuture<T> answer(boolean local, Callable<T> question) {
+        return answer(local, this::settle, question);
+    }
+
+    private synchronized <T> CompletableFuture<T> answer(boolean local, Runnable before, Callable<T> question) {
         try {
             if (!leads && !local) {
                 throw AdminException.notLeader(leaderElsewhere);
             }
-            settle();
+            before.run();
             return CompletableFuture.completedFuture(question.call());
         } catch (Exception e) {
             return CompletableFuture.failedFuture(e);
@@ -487,7 +499,9 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<CommandResult> command(Act act) {
-        return answer(false, () -> {
+        // Settling a large fleet before each of a thousand commands would take minutes.
+        String only = act instanceof Act.ConfirmAddresses confirm ? confirm.group() : null;
+        return answer(false, only == null ? this::settle : () -> sendHeartbeats(only), () -> {
             if (act instanceof Act.OfMaster || act instanceof Act.RepairDns) {
                 lastMastersCommand = act;
                 return new CommandResult(true, Acts.word(act), 0, ++index);

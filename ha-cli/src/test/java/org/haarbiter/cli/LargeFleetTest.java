@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.master.admin.GroupLines;
+import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
@@ -45,6 +46,38 @@ class LargeFleetTest {
                     .contains("All " + GROUPS + " groups are ok (hactl group list shows them)")
                     .doesNotContain("g0000");
             assertThat(heap / GROUPS).as("bytes a group").isLessThan(100_000);
+        }
+    }
+
+    @Test
+    void oneCommandConfirmsTheAddressesOfAllGroups() throws Exception {
+        try (ArbiterOfOne arbiter = new ArbiterOfOne()) {
+            for (int i = 0; i < GROUPS; i++) {
+                arbiter.addGroup("g%04d".formatted(i), i, MEMBERS);
+            }
+            arbiter.settle();
+            for (int i = 0; i < GROUPS * MEMBERS; i++) {
+                ArbiterOfOne.Server server = arbiter.server("g%04d/db-%d".formatted(i / MEMBERS, 1 + i % MEMBERS));
+                server.address = new Endpoint(server.address.host(), 3307);
+            }
+            Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
+
+            Result result = Result.of(
+                    directory,
+                    environment,
+                    "",
+                    false,
+                    "member",
+                    "confirm-address",
+                    "--all",
+                    "--yes",
+                    "--reason=new port");
+
+            assertThat(result.code()).as(result.err()).isZero();
+            assertThat(arbiter.status(false).get().groups()).hasSize(GROUPS).allSatisfy(group -> {
+                assertThat(group.addressChanges()).isEmpty();
+                assertThat(group.writer().primaryAddress()).endsWith(":3307");
+            });
         }
     }
 

@@ -1,5 +1,6 @@
 package org.haarbiter.admin;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -198,6 +199,18 @@ public sealed interface Act {
 
     /** Forget a replica that is gone for good. */
     record RemoveMember(String group, String member, String by, String reason) implements OfAdmin {}
+
+    /**
+     * Record new addresses of a group's members, all or none. Rejected unless each old address is in the log and each new one is reported.
+     *
+     * @param changes at least one, and at most one for each member
+     */
+    record ConfirmAddresses(String group, List<AddressChange> changes, String by, String reason) implements OfAdmin {
+        /** Copies the list. */
+        public ConfirmAddresses {
+            changes = List.copyOf(changes);
+        }
+    }
 
     /** Set a traffic class. */
     record SetClass(String group, ClassChange trafficClass, String by, String reason) implements OfAdmin {}

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param health the members in figures
  * @param names {@code served}, {@code pending} or {@code none}: whether DNS shows the primary
  * @param awaited while the group isn't adopted: addresses of servers that an operator announced and that no agent speaks for yet
+ * @param addressChanges the new addresses of members that wait for an operator's confirmation
  * @param problems as in {@link GroupView}
  * @param scheduled the planned switch that is to come; null for none
  * @param terms what operators have set for the group
@@ -30,6 +31,7 @@ public record GroupSummary(
         @JsonUnwrapped Health health,
         String names,
         List<String> awaited,
+        List<AddressChange> addressChanges,
         List<Problem> problems,
         @Nullable ScheduledView scheduled,
         @JsonUnwrapped Terms terms,
@@ -37,6 +39,7 @@ public record GroupSummary(
     /** Copies the lists. */
     public GroupSummary {
         awaited = List.copyOf(awaited);
+        addressChanges = List.copyOf(addressChanges);
         problems = List.copyOf(problems);
     }
 
@@ -86,6 +89,18 @@ public record GroupSummary(
         Health other = new Health(
                 health.members(), health.healthyMembers(), maxLagMillis, health.silentSites(), health.unwellSites());
         return new GroupSummary(
-                name, engine, state, writer, epoch, other, names, awaited, problems, scheduled, terms, proof);
+                name,
+                engine,
+                state,
+                writer,
+                epoch,
+                other,
+                names,
+                awaited,
+                addressChanges,
+                problems,
+                scheduled,
+                terms,
+                proof);
     }
 }

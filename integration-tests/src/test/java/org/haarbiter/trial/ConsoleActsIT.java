@@ -52,6 +52,7 @@ class ConsoleActsIT {
 
     private final Map<String, MemoryServer> servers = new TreeMap<>();
     private final Map<String, AgentNode> agents = new TreeMap<>();
+    private final Map<String, AgentFactory> agentFactories = new TreeMap<>();
     private final Set<String> done = new TreeSet<>();
     private final Browser browser = new Browser("MAP " + NAME + " " + LoopbackMasters.host(3));
 
@@ -148,18 +149,24 @@ class ConsoleActsIT {
             Path file = Files.writeString(work.resolve(name + ".yaml"), yaml(issued));
             TlsSettings tls = SettingsReader.file(file)
                     .read(root -> Objects.requireNonNull(TlsSettings.ofArbiter(root.section("tls"), null)));
-            agents.put(
-                    name,
-                    new AgentNode(
-                            new Identity(group, name, site, server.address(), new Endpoint(host, 17_401), true),
-                            new MemoryEngine(fleet, server),
-                            TIMING,
-                            0,
-                            work.resolve(name),
-                            masters.at(LoopbackMasters.AGENTS),
-                            Tls.load(tls),
-                            Supervision.none()));
+            Tls loaded = Tls.load(tls);
+            AgentFactory factory = port -> new AgentNode(
+                    new Identity(group, name, site, new Endpoint(host, port), new Endpoint(host, 17_401), true),
+                    new MemoryEngine(fleet, server),
+                    TIMING,
+                    0,
+                    work.resolve(name),
+                    masters.at(LoopbackMasters.AGENTS),
+                    loaded,
+                    Supervision.none());
+            agentFactories.put(name, factory);
+            agents.put(name, factory.start(server.address().port()));
         }
+    }
+
+    private interface AgentFactory {
+        /** Starts an agent that reports this port for its server. */
+        AgentNode start(int port) throws IOException;
     }
 
     private MemoryServer server(String name) {
@@ -360,7 +367,7 @@ class ConsoleActsIT {
         act("release-endpoint", "a");
     }
 
-    private void anAdminTakesAway() {
+    private void anAdminTakesAway() throws IOException {
         go("/endpoints");
         act("remove-endpoints", "");
         go("/dns");
@@ -368,6 +375,13 @@ class ConsoleActsIT {
         go(GROUP);
         act("remove-class", "");
         go("/groups/old");
+        awaitWell();
+        Objects.requireNonNull(agents.remove("old-north")).close();
+        agents.put(
+                "old-north",
+                Objects.requireNonNull(agentFactories.get("old-north")).start(3307));
+        act("confirm-addresses", "");
+        browser.await(".topology", ":3307");
         awaitWell();
         server("old-north").kill();
         browser.await("main td", "away");

@@ -152,7 +152,7 @@ class SecurityIT {
         }
         assertThat(hactl(person("wendy"), "group", "show", "members", "-o", "json")
                         .out())
-                .contains(replica.address().toString())
+                .contains(replica.address().toString(), "Its certificate does not name the new host")
                 .doesNotContain("\"address\":\"" + his);
     }
 

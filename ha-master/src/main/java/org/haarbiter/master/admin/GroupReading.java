@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.haarbiter.admin.AddressChange;
 import org.haarbiter.admin.ClassChange;
 import org.haarbiter.admin.ExpectedView;
 import org.haarbiter.admin.GoalView;
@@ -175,6 +176,7 @@ final class GroupReading {
                                 .toList()),
                 names.state(),
                 texts(view.awaited()),
+                addressChanges(),
                 problems,
                 scheduled(),
                 group == null
@@ -206,6 +208,18 @@ final class GroupReading {
             }
         }
         return lag >= LAGGING_MILLIS ? null : well.with(lag, facts.proofs().apply(well.name()));
+    }
+
+    private List<AddressChange> addressChanges() {
+        List<AddressChange> changes = new ArrayList<>();
+        if (group != null) {
+            view.unconfirmedAddresses().forEach((member, address) -> {
+                Member logged = view.adopted().member(member);
+                changes.add(new AddressChange(
+                        member, logged.site(), logged.address().toString(), address.toString()));
+            });
+        }
+        return changes;
     }
 
     private List<String> silentSites() {
@@ -933,6 +947,9 @@ final class GroupReading {
             } else {
                 findRoleProblems(role, last, found);
             }
+            if (logged != null && last.addressDiffers(logged)) {
+                found.add(addressChanged(logged, last, role));
+            }
             found.addAll(s.problems());
             s.fitness()
                     .obstacles()
@@ -994,6 +1011,23 @@ final class GroupReading {
                                         goal.upTo(),
                                         goal.reason())),
                 ofMember(member, found));
+    }
+
+    private Problem addressChanged(Member logged, Heard last, String role) {
+        Severity severity = Severity.WARNING;
+        String impact = "The member gets no readers and cannot be promoted.";
+        if (!last.movedFrom(logged)) {
+            impact = "No node of the cluster has the recorded address, which hooks and other clusters' agents use.";
+        } else if (role.equals("primary")) {
+            severity = Severity.CRITICAL;
+            impact = "Replicas and DNS records still use the recorded address.";
+        }
+        return Advice.confirmAddress(view, logged.name())
+                .problem(
+                        ProblemCode.MEMBER_ADDRESS_CHANGED,
+                        severity,
+                        "The agent reports the address " + last.sighting().address() + ", but " + logged.address()
+                                + " is recorded. " + impact);
     }
 
     /** A replica's promotion blocker, with a message that says that it is one. */

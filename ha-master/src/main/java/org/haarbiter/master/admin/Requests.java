@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.admin.Act;
+import org.haarbiter.admin.AddressChange;
 import org.haarbiter.admin.ClassChange;
 import org.haarbiter.admin.EndpointsChange;
 import org.haarbiter.admin.ExpectedGroup;
@@ -23,6 +24,7 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Evacuation;
+import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.RecordsByHand;
 import org.haarbiter.master.core.state.TrafficClass;
@@ -109,6 +111,8 @@ public final class Requests {
             return new Command.TakeOverGroup(a.group(), a.anyway(), by, reason);
         } else if (act instanceof Act.RemoveMember a) {
             return new Command.RemoveMember(a.group(), a.member(), by, reason);
+        } else if (act instanceof Act.ConfirmAddresses a) {
+            return confirmAddresses(a);
         } else if (act instanceof Act.SetClass a) {
             return setClass(a);
         } else if (act instanceof Act.RemoveClass a) {
@@ -174,6 +178,30 @@ public final class Requests {
                 Objects.requireNonNull(word("positionKind", expected.positionKind(), List.of(PositionKind.values()))),
                 addresses(expected.members()),
                 changePolicy(act.group(), act.policy() == null ? PolicyChange.NONE : act.policy(), act));
+    }
+
+    private static Command confirmAddresses(Act.ConfirmAddresses act) throws AdminException {
+        check("changes", act.changes().isEmpty() ? "none (must be at least one)" : null);
+        TreeMap<String, MemberEntries.Move> moves = new TreeMap<>();
+        for (AddressChange change : act.changes()) {
+            check("changes: member", nameProblem(change.member()));
+            check(
+                    "changes",
+                    moves.containsKey(change.member()) ? change.member() + " is listed twice (must be once)" : null);
+            moves.put(
+                    change.member(),
+                    new MemberEntries.Move(
+                            endpoint("changes: from", change.from()), endpoint("changes: to", change.to())));
+        }
+        return new Command.ConfirmAddresses(act.group(), moves, act.by(), act.reason());
+    }
+
+    private static Endpoint endpoint(String field, String text) throws AdminException {
+        try {
+            return Endpoint.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw new AdminException(AdminException.Kind.BAD_REQUEST, field + ": " + e.getMessage(), e);
+        }
     }
 
     private static Command setClass(Act.SetClass act) throws AdminException {
@@ -297,11 +325,7 @@ public final class Requests {
     private static TreeSet<Endpoint> addresses(List<String> texts) throws AdminException {
         TreeSet<Endpoint> addresses = new TreeSet<>();
         for (String text : texts) {
-            try {
-                addresses.add(Endpoint.parse(text));
-            } catch (IllegalArgumentException e) {
-                throw new AdminException(AdminException.Kind.BAD_REQUEST, "members: " + e.getMessage(), e);
-            }
+            addresses.add(endpoint("members", text));
         }
         if (addresses.isEmpty() || texts.size() > ExpectedGroup.MOST_MEMBERS) {
             throw new AdminException(

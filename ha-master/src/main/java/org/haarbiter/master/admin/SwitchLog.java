@@ -161,7 +161,9 @@ final class SwitchLog {
         return event.wallMillis() <= query.untilWallMillis()
                 && (query.kind() == null || event.kind().equals(query.kind()))
                 && names(event.by(), query.by())
-                && (member == null || member.equals(event.details().get("member")));
+                && (member == null
+                        || member.equals(event.details().get("member"))
+                        || event.details().containsKey("address_" + member));
     }
 
     private static boolean names(String by, @Nullable String part) {

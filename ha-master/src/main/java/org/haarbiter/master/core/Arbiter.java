@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
+import org.haarbiter.master.core.acts.AddressCommands;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.acts.Commands;
 import org.haarbiter.master.core.acts.Plan;
@@ -373,7 +374,12 @@ public final class Arbiter {
 
     /** The answer that a command would get now. Nothing changes. */
     public Outcome judge(Command command, long nowNanos, long wallMillis) {
-        return Commands.judge(state, groups(), command, () -> view(command.group(), nowNanos, wallMillis), wallMillis);
+        Outcome outcome =
+                Commands.judge(state, groups(), command, () -> view(command.group(), nowNanos, wallMillis), wallMillis);
+        Outcome collision = outcome.entry() != null && command instanceof Command.ConfirmAddresses confirm
+                ? AddressCommands.collision(state, confirm, group -> view(group, nowNanos, wallMillis))
+                : null;
+        return collision == null ? outcome : collision;
     }
 
     /**

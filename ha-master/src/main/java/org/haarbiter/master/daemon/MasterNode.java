@@ -699,6 +699,19 @@ public final class MasterNode implements AutoCloseable {
         Group group = loop.state().group(said.group());
         Member known = group == null ? null : group.members().get(said.member());
         if (known == null || !known.address().equals(said.address())) {
+            if (known != null) {
+                // Otherwise the status would only show an unreachable agent.
+                Problem problem = Problem.warning(
+                                ProblemCode.MEMBER_ADDRESS_CHANGED,
+                                "The agent reports the address " + said.address() + ", but " + known.address()
+                                        + " is recorded. Its certificate does not name the new host, so it is rejected.",
+                                "If the member has really moved, issue a certificate for the new host, then run 'hactl"
+                                        + " member confirm-address " + said.group() + " " + said.member()
+                                        + " --reason ...'.")
+                        .about(said.member());
+                refusals.put(
+                        said.group() + "/" + said.member(), new Refusal(said.group(), problem, Ticker.SYSTEM.nanos()));
+            }
             throw new WireException(
                     "member " + said.member() + " of group " + said.group() + " says that its server is at "
                             + said.address() + (known == null ? "" : ", and it was at " + known.address())

@@ -30,7 +30,7 @@ record Watched(String name, long epoch, Endpoint primary, boolean down, List<Rep
     /**
      * A member that isn't the primary.
      *
-     * @param down true if clients shouldn't read from the member: it is away, silent, or doesn't run
+     * @param down true if clients shouldn't read from the member: it is away, silent, has moved, or doesn't run
      * @param linked true if the member receives from the primary
      */
     record Replica(Endpoint address, boolean down, boolean linked, int priority) {}
@@ -56,6 +56,7 @@ record Watched(String name, long epoch, Endpoint primary, boolean down, List<Rep
             Heard last = heard.get(member.name());
             boolean runs = last != null
                     && nowNanos - last.arrivedNanos() < silenceNanos
+                    && !last.movedFrom(member)
                     && last.sighting().state() == ServerState.RUNNING;
             boolean linked = last != null
                     && runs

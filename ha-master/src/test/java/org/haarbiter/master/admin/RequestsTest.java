@@ -16,6 +16,7 @@ class RequestsTest {
     /** What each field of the acts may hold. */
     private static final Map<String, String> SAMPLES = new TreeMap<>(Map.of(
             "site", "{\"name\":\"north\",\"parallel\":4}",
+            "changes", "[{\"member\":\"x\",\"from\":\"a:1\",\"to\":\"b:1\"}]",
             "policy", "{\"priority\":3}",
             "expected", "{\"engine\":\"mysql\",\"positionKind\":\"mysql_gtid\",\"members\":[\"10.0.0.1:3306\"]}",
             "trafficClass", "{\"name\":\"reports\",\"follows\":\"replicas\",\"pins\":[],\"fallBack\":\"\"}",

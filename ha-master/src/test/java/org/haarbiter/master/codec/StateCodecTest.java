@@ -164,6 +164,13 @@ class StateCodecTest {
                 new SwitchEntries.SwitchoverScheduled("g", new Orders.Scheduled(null, 19, "me", "tonight"), 6),
                 new FleetEntries.HookRan("g", 1, 5, "it ended well", details, 6),
                 new MemberEntries.MemberAway("g", 1, "c", "dead", 6),
+                new MemberEntries.AddressesConfirmed(
+                        "g",
+                        new TreeMap<>(Map.of(
+                                "c", new MemberEntries.Move(member("c", 3).address(), new Endpoint("10.0.9.9", 3307)))),
+                        "me",
+                        "new network",
+                        6),
                 new MemberEntries.MemberRemoved(
                         "g", 1, "c", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9", "me", "its host is gone", 6),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "again", 6),

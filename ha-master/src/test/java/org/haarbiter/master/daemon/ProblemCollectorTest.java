@@ -56,6 +56,7 @@ class ProblemCollectorTest {
                 new GroupSummary.Health(3, 3, 0, List.of(), List.of()),
                 "none",
                 List.of(),
+                List.of(),
                 List.of(problems),
                 null,
                 new GroupSummary.Terms(5, "lossless", "none", false),

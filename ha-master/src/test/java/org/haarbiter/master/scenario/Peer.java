@@ -28,13 +28,14 @@ import org.jspecify.annotations.Nullable;
 final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
-            "state, detail, restart, agent, site, writable, source, receiving, applying, probed, heard, lag, received, applied,"
+            "state, detail, restart, agent, site, address, writable, source, receiving, applying, probed, heard, lag, received, applied,"
                     + " accepted, sealed, fenced, open, attached, hosts, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
 
     private final String group;
     private final String name;
+    private String host;
     private long session = 1;
     private long sequence;
     private long acceptedTerm;
@@ -94,6 +95,7 @@ final class Peer {
         this.group = group;
         this.name = name;
         this.site = site;
+        this.host = name.contains("@") ? name.substring(name.indexOf('@') + 1) : member();
     }
 
     /** The member that it speaks for, or whose node it is beside. */
@@ -124,7 +126,7 @@ final class Peer {
     }
 
     static Endpoint address(String member) {
-        return new Endpoint(member, 3306);
+        return member.contains(":") ? Endpoint.parse(member) : new Endpoint(member, 3306);
     }
 
     private void unreached(String members, Unreached why) {
@@ -190,6 +192,7 @@ final class Peer {
                     default ->
                         throw line.wrong("engine is '" + value + "' (must be mysql, mariadb, redis or elasticsearch)");
                 };
+            case "address" -> host = value;
             case "writable" -> writable = line.yesOrNo(value, setting);
             case "source" -> {
                 source = value.equals("none") ? null : address(value);
@@ -327,7 +330,7 @@ final class Peer {
                                     case STREAM_OFFSETS -> "elasticsearch";
                                 },
                                 kind,
-                                address(name.contains("@") ? name.substring(name.indexOf('@') + 1) : member())),
+                                address(host)),
                         new ServerStatus(
                                 state,
                                 detail,

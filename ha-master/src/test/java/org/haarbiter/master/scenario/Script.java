@@ -44,6 +44,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.Phase;
@@ -75,7 +76,7 @@ final class Script {
     private static final long WALL_AT_START = 1_000_000_000_000L;
     private static final String VERBS =
             "limits, leader, deposed, cut, steady, hear, send, arrive, obey, wait, frozen, commit, fail, replay, names,"
-                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, schedule, unschedule, hook, site, downtime, why, show, outage, restart, problems, dns";
+                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, confirm, schedule, unschedule, hook, site, downtime, why, show, outage, restart, problems, dns";
 
     private static final MasterFacts FACTS = new MasterFacts(
             "test",
@@ -196,6 +197,7 @@ final class Script {
                                 wall() + line.number(line.argument(0, "time"), "in how many ms"),
                                 "ann",
                                 "work on the rack"));
+            case "confirm" -> judge(leading(line), confirm(line));
             case "unschedule" -> judge(leading(line), new Command.Unschedule(GROUP, "ann", "another night"));
             case "fence" ->
                 judge(
@@ -571,6 +573,18 @@ final class Script {
             default -> new Command.Resume(group, "ann", reason);
         };
         judge(present, command);
+    }
+
+    /** The confirmation of new hosts, each given as MEMBER=HOST. */
+    private Command confirm(Line line) {
+        TreeMap<String, MemberEntries.Move> moves = new TreeMap<>();
+        for (String word : line.arguments()) {
+            String[] parts = line.pair(word);
+            Endpoint from =
+                    Objects.requireNonNull(state.group(GROUP)).member(parts[0]).address();
+            moves.put(parts[0], new MemberEntries.Move(from, Peer.address(parts[1])));
+        }
+        return new Command.ConfirmAddresses(GROUP, moves, "ann", "new network");
     }
 
     /** MySQL servers at the addresses of these members; the last word may be a durability. */

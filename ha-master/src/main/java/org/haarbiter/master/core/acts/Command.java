@@ -1,7 +1,9 @@
 package org.haarbiter.master.core.acts;
 
 import java.util.Collections;
+import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Outcome;
@@ -13,6 +15,7 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.RecordsByHand;
 import org.haarbiter.master.core.state.TrafficClass;
@@ -325,6 +328,24 @@ public sealed interface Command {
         @Override
         public Outcome judge(View view, Group group) {
             return MemberCommands.removeMember(view, group, this);
+        }
+    }
+
+    /**
+     * Record new addresses of members, all or none.
+     *
+     * @param moves the addresses that the operator was shown, by member
+     */
+    record ConfirmAddresses(String group, SortedMap<String, MemberEntries.Move> moves, String by, String reason)
+            implements OfGroup {
+        /** Copies the moves. */
+        public ConfirmAddresses {
+            moves = Collections.unmodifiableSortedMap(new TreeMap<>(moves));
+        }
+
+        @Override
+        public Outcome judge(View view, Group group) {
+            return AddressCommands.confirm(view, group, this);
         }
     }
 

@@ -78,6 +78,10 @@ final class SwitchCommands {
         if (group != null && group.outOfService(member)) {
             return PlannedSwitch.outOfService(group, member);
         }
+        String moved = group == null ? null : Suitability.unconfirmedAddress(view, member);
+        if (moved != null) {
+            return member + " cannot be promoted: " + moved;
+        }
         Member known = group == null ? null : group.members().get(member);
         Member donor = group == null || known == null ? null : Goals.donorNow(group, known, view.heard());
         if (donor != null) {
@@ -130,7 +134,7 @@ final class SwitchCommands {
         } else if (view.heard().keySet().stream()
                 .noneMatch(member -> !member.equals(group.primary()) && unable(view, member) == null)) {
             return Outcome.refused("nobody can take over from " + group.primary() + ": no other member of group '"
-                    + group.name() + "' answers");
+                    + group.name() + "' answers" + PlannedSwitch.unfit(view));
         }
         return start(view, group, to, command.acceptDataLoss(), command);
     }
@@ -316,6 +320,9 @@ final class SwitchCommands {
             }
             if (heard == null || !view.in(ServerState.RUNNING, name) || !heard.replicates()) {
                 return name + " isn't known to replicate";
+            }
+            if (heard.movedFrom(member)) {
+                return "the new address of " + name + " is not confirmed";
             }
         }
         return null;

@@ -2,6 +2,8 @@ package org.haarbiter.master.core.hearing;
 
 import java.util.Objects;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.ServerState;
@@ -153,6 +155,24 @@ public record Heard(
     /** True if the member is missing transactions that it had applied, as after a restore from an older snapshot. */
     public boolean lostAppliedTransactions() {
         return missedMark != null && !received.covers(missedMark.applied());
+    }
+
+    /**
+     * True if the member is no longer at its address in the log. The address of an Elasticsearch cluster is valid while any of its nodes
+     * has it, whichever node reports.
+     */
+    public boolean addressDiffers(Member logged) {
+        ClusterNode node = sighting.node();
+        return !sighting.address().equals(logged.address())
+                && (node == null || !(node.nodes().isEmpty() || node.nodes().containsValue(logged.address())));
+    }
+
+    /**
+     * True if clients and replicas that are sent to this member would go to a stale address. Never true of an Elasticsearch cluster: its
+     * DNS records follow its nodes, and the loss of one node must not disable a failover.
+     */
+    public boolean movedFrom(Member logged) {
+        return sighting.node() == null && addressDiffers(logged);
     }
 
     private static boolean tooFew(Sighting sighting) {

@@ -59,7 +59,7 @@ public final class Suitability {
                 : last.sighting().electable() && (member.electable() || view.primaryEnded());
     }
 
-    /** The setting or order that forbids a member's automatic promotion; null if there is none. */
+    /** The setting, order or unconfirmed address that forbids a member's automatic promotion; null if there is none. */
     public static @Nullable String forbidden(View view, Member member) {
         String name = member.name();
         if (!allowedBySettings(view, member)) {
@@ -72,7 +72,21 @@ public final class Suitability {
         if (view.adopted().maintenance().downtimes().containsKey(name)) {
             return "it is under maintenance";
         }
-        return null;
+        return unconfirmedAddress(view, name);
+    }
+
+    /**
+     * Why a member with a new address cannot be promoted, even by an operator; null if it has none. Replicas and DNS would go to the old
+     * address, so the new primary would get neither clients nor acknowledgements.
+     */
+    public static @Nullable String unconfirmedAddress(View view, String name) {
+        Heard last = view.heardOf(name);
+        Member member = view.adopted().members().get(name);
+        return last == null || member == null || !last.movedFrom(member)
+                ? null
+                : "its new address " + last.sighting().address()
+                        + " is not confirmed (run 'hactl member confirm-address " + view.confirmScope(name)
+                        + " --reason ...')";
     }
 
     /** The reason why no other member could follow the named member; null if some member could, or hasn't tried. */

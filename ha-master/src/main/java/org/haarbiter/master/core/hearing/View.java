@@ -116,6 +116,23 @@ public record View(
         return heard.get(member);
     }
 
+    /** The new addresses that reachable members of the adopted group report, and that no operator has confirmed yet; by member. */
+    public SortedMap<String, Endpoint> unconfirmedAddresses() {
+        TreeMap<String, Endpoint> addresses = new TreeMap<>();
+        for (Member member : adopted().members().values()) {
+            Heard last = heard.get(member.name());
+            if (last != null && last.addressDiffers(member) && fresh(member.name())) {
+                addresses.put(member.name(), last.sighting().address());
+            }
+        }
+        return addresses;
+    }
+
+    /** The arguments of {@code hactl member confirm-address} for a member. Several are confirmed together, since members may have swapped. */
+    public String confirmScope(String member) {
+        return name + (unconfirmedAddresses().size() > 1 ? "" : " " + member);
+    }
+
     /** True if nothing has come from the member for the whole silence limit, while this master was listening. */
     public boolean silent(String member) {
         return silentNanos(member) >= silenceNanos(member);

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
@@ -61,6 +62,9 @@ public record Advice(String remedy, String command) {
         Group group = view.adopted();
         String steadyPrimary = group.phase() instanceof Phase.Steady ? group.primary() : null;
         String member = newest(view, steadyPrimary);
+        if (member != null && Suitability.unconfirmedAddress(view, member) != null) {
+            return confirmAddress(view, member);
+        }
         Advice promote = member == null
                 ? NONE
                 : run("To accept data loss", "promote " + group.name() + " " + member + " --accept-data-loss");
@@ -68,7 +72,16 @@ public record Advice(String remedy, String command) {
         boolean mayReturn = group.members().containsKey(wroteLast)
                 && !group.outOfService(wroteLast)
                 && !view.in(ServerState.RUNNING, wroteLast);
+        if (!mayReturn && Suitability.unconfirmedAddress(view, wroteLast) != null) {
+            Advice confirm = confirmAddress(view, wroteLast);
+            return new Advice(promote.appendTo(confirm.remedy()), confirm.command());
+        }
         return mayReturn ? promote.after("Bring " + wroteLast + " back.") : promote;
+    }
+
+    /** The advice for a member whose agent reports a new address. */
+    public static Advice confirmAddress(View view, String member) {
+        return run("If " + member + " has really moved", "member confirm-address " + view.confirmScope(member));
     }
 
     /**

@@ -29,6 +29,6 @@ final class Candidacy {
                 && (sealing.target() == null
                         ? Suitability.forbidden(view, view.adopted().member(name)) == null
                                 && !Stuck.givenUp(view, heard, sealing)
-                        : sealing.target().equals(name));
+                        : sealing.target().equals(name) && Suitability.unconfirmedAddress(view, name) == null);
     }
 }

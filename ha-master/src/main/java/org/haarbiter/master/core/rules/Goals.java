@@ -83,6 +83,8 @@ public final class Goals {
                     && !group.outOfService(member.name())
                     && other.sighting().state() == ServerState.RUNNING
                     && !other.sighting().rebuilding()
+                    // Replicas still use the old address of a primary, so its failure must be detected.
+                    && (member.name().equals(group.primary()) || !other.movedFrom(member))
                     && heard.arrivedNanos() - other.arrivedNanos() < Limits.nanos(limits.silenceMillis())) {
                 servers.put(member.name(), member.address());
             }
@@ -326,6 +328,7 @@ public final class Goals {
             if (last != null
                     && last.sighting().state() == ServerState.RUNNING
                     && last.replicates()
+                    && !last.movedFrom(follower)
                     && !last.lostAppliedTransactions()) {
                 donors.add(follower);
             }
@@ -333,6 +336,7 @@ public final class Goals {
         Heard primary = heard.get(group.primary());
         if (primary != null
                 && primary.sighting().state() == ServerState.RUNNING
+                && !primary.movedFrom(group.primaryMember())
                 && primary.sighting().openEpoch() == group.epoch()) {
             donors.add(group.primaryMember());
         }

@@ -245,7 +245,8 @@ final class Membership {
                 waiting = s.member() + " " + group.mustBeRebuilt(s.member());
                 continue;
             }
-            Member member = Member.of(s, Standing.FOLLOWING);
+            // A known member keeps its address, or a stolen agent key could change it by leaving and rejoining.
+            Member member = Member.of(s, Standing.FOLLOWING).at(known == null ? s.address() : known.address());
             return new Act(
                     new MemberJoined(
                             group.name(),

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.Map;
+import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Act;
 import org.haarbiter.master.core.rules.Verdict.Hold;
@@ -50,6 +51,11 @@ final class Paused {
         Group group = view.adopted();
         if (view.pause() == null) {
             return new Pass("not paused");
+        }
+        // A switch that waited for the confirmation would time out, and promote a replica despite the pause.
+        String moved = Suitability.unconfirmedAddress(view, group.primary());
+        if (moved != null && view.primaryRestarted()) {
+            return new Pass(group.primary() + " was restarted, but " + moved);
         }
         return view.primaryRestarted() && view.in(ServerState.RUNNING, group.primary())
                 ? Start.now(

@@ -2,7 +2,6 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
@@ -68,6 +67,10 @@ public final class PlannedSwitch {
     public static Outcome prepare(View view, Heard candidate, String by, String reason) {
         Group group = view.adopted();
         String name = candidate.sighting().member();
+        String moved = Suitability.unconfirmedAddress(view, name);
+        if (moved != null) {
+            return Outcome.refused(name + " cannot be promoted: " + moved);
+        }
         String site = group.member(name).site();
         if (view.avoided(site) && !view.avoided(group.primaryMember().site())) {
             return Outcome.refused(name + " is in site " + site + ", which is evacuated: the group would leave it again"
@@ -144,11 +147,15 @@ public final class PlannedSwitch {
 
     /** The reasons against the reachable replicas, as the end of a sentence; empty if there are none. */
     public static String unfit(View view) {
-        String reasons = view.reachableFollowers().stream()
-                .filter(follower -> Suitability.unfitness(view, follower) != null)
-                .map(follower -> follower.name() + ": " + Suitability.unfitness(view, follower))
-                .collect(Collectors.joining("; "));
-        return reasons.isEmpty() ? "" : " (" + reasons + ")";
+        List<String> reasons = new ArrayList<>();
+        for (Member follower : view.reachableFollowers()) {
+            String moved = Suitability.unconfirmedAddress(view, follower.name());
+            String reason = moved != null ? moved : Suitability.unfitness(view, follower);
+            if (reason != null) {
+                reasons.add(follower.name() + ": " + reason);
+            }
+        }
+        return reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")";
     }
 
     private PlannedSwitch() {}

@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Limits;
+import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Act;
 import org.haarbiter.master.core.rules.Verdict.Hold;
@@ -42,6 +43,10 @@ final class Preparation {
                     heard == null
                             ? "nothing is heard of " + candidate
                             : candidate + " is " + view.describe(candidate, heard));
+        }
+        String moved = Suitability.unconfirmedAddress(view, candidate);
+        if (moved != null) {
+            return abandon(view, candidate + " cannot be promoted: " + moved);
         }
         String veto = view.remembered().hookVeto();
         if (veto != null && !veto.isEmpty()) {

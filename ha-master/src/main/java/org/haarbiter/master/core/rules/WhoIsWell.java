@@ -65,7 +65,9 @@ public final class WhoIsWell {
         if (member.equals(group.primary())) {
             return true;
         }
-        if (group.outOfService(member) || last.sighting().fitness().refusesReaders()) {
+        if (group.outOfService(member)
+                || last.movedFrom(group.member(member))
+                || last.sighting().fitness().refusesReaders()) {
             return false;
         }
         boolean replicates = last.sighting().receiving() && last.sighting().applying();

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the member's name, unique in the group
  * @param site the data centre
- * @param address the address at which clients and replicas reach the member
+ * @param address the address at which clients and replicas reach the member; only an operator changes it
  * @param serverId the server's lasting identity
  * @param electable whether the settings allow an automatic promotion
  * @param standing the member's relation to the present primary
@@ -32,6 +32,11 @@ public record Member(
     Member with(Standing newStanding) {
         return new Member(
                 name, site, address, serverId, electable, newStanding, newStanding == Standing.AWAY ? donor : null);
+    }
+
+    /** This member at another address. */
+    public Member at(Endpoint newAddress) {
+        return new Member(name, site, newAddress, serverId, electable, standing, donor);
     }
 
     Member rebuiltFrom(String newDonor) {

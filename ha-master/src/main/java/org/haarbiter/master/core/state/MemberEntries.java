@@ -5,9 +5,12 @@ import static org.haarbiter.master.core.state.Entries.event;
 import static org.haarbiter.master.core.state.Entries.steady;
 
 import java.util.Collections;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
@@ -286,6 +289,56 @@ public final class MemberEntries {
                             by,
                             member + " is no member any more: " + reason,
                             details("member", member)));
+        }
+    }
+
+    /** A member's address in the log, and the address that replaces it. */
+    public record Move(Endpoint from, Endpoint to) {
+        @Override
+        public String toString() {
+            return "from " + from + " to " + to;
+        }
+    }
+
+    /**
+     * An operator has confirmed new addresses. They change together, so that members can swap addresses, and in any phase, because a
+     * failover may be waiting for them. Nothing changes unless every member is still at its old address.
+     *
+     * @param moves by member
+     */
+    @Entry.Kind("addresses-confirmed")
+    public record AddressesConfirmed(
+            String group, SortedMap<String, Move> moves, String by, String reason, long wallMillis)
+            implements AtAnyEpoch {
+        /** Copies the moves. */
+        public AddressesConfirmed {
+            moves = Collections.unmodifiableSortedMap(new TreeMap<>(moves));
+        }
+
+        /** The moves, as a clause. */
+        public String describe() {
+            return moves.entrySet().stream()
+                    .map(each -> each.getKey() + " " + each.getValue())
+                    .collect(Collectors.joining(", "));
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group changed = state.group(group);
+            if (changed == null) {
+                return state;
+            }
+            TreeMap<String, String> details = new TreeMap<>();
+            for (Map.Entry<String, Move> each : moves.entrySet()) {
+                Member member = changed.members().get(each.getKey());
+                if (member == null || !member.address().equals(each.getValue().from())) {
+                    return state;
+                }
+                changed = changed.withMember(member.at(each.getValue().to()));
+                details.put("address_" + member.name(), each.getValue().toString());
+            }
+            String text = "address changed: " + describe() + ": " + reason;
+            return state.with(changed, event(index, this, changed.epoch(), "addresses-confirmed", by, text, details));
         }
     }
 
