@@ -113,6 +113,7 @@ public abstract class DnsProviderContract {
         for (WantedNames old : List.of(wanted(4, "10.0.0.4", "10.0.0.9"), wanted(1, "10.0.0.1"))) {
             PublishOutcome outcome = provider().publish(old, LIMIT);
             assertThat(outcome.result()).isEqualTo(Result.NEWER_EPOCH);
+            assertThat(outcome.newerEpoch()).isEqualTo(5);
             assertThat(outcome.detail()).contains("epoch 5").contains("newer than " + old.epoch());
         }
 

@@ -149,6 +149,7 @@ final class DnsCommand extends ArbiterCommand {
             name = "repair",
             description = {
                 "Sends the names of all groups to the DNS again, whatever it showed last, and waits until every server serves them."
+                        + " If the zone holds newer epochs than the log, as after a restore of the masters, it first raises the log's epochs."
             })
     static final class Repair extends ActCommand {
         @Parameters(paramLabel = "GROUP", arity = "0..1", description = GROUP)

@@ -62,6 +62,7 @@ import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.names.WantedNamesOfGroup;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -175,7 +176,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                             new Acknowledgements(writable ? replicas : 0, acknowledgersRequired, 0),
                             new Sighting.Contents(true, false, ""),
                             100,
-                            new Peering(new Endpoint("127.0.0.1", 7401), list, epoch, false, -1),
+                            new Peering(new Endpoint("127.0.0.1", 7401), list, epoch, false, -1, EpochStamp.NONE),
                             guard,
                             null,
                             problems,

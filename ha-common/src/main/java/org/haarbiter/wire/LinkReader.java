@@ -11,6 +11,7 @@ import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -298,7 +299,8 @@ public final class LinkReader {
                 bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.POSITION),
                 peers(message.getPeers()),
                 bounded("goal.reason", message.getReason(), WireLimits.SENTENCE),
-                others);
+                others,
+                stamp("goal.stamp", message.getStamp()));
     }
 
     /**
@@ -347,7 +349,16 @@ public final class LinkReader {
                 list,
                 positive("sighting.peering.remembered_epoch", message.getRememberedEpoch()),
                 message.getPromised(),
-                orUnknown("sighting.peering.asked_millis", message.getAskedMillis()));
+                orUnknown("sighting.peering.asked_millis", message.getAskedMillis()),
+                stamp("sighting.peering.stamp", message.getStamp()));
+    }
+
+    private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {
+        return new EpochStamp(
+                positive(field + ".epoch", message.getEpoch()),
+                positive(field + ".revision", message.getRevision()),
+                message.getToken(),
+                message.getPrimary().isEmpty() ? "" : name(field + ".primary", message.getPrimary()));
     }
 
     private static Guard guard(GuardMessage message) throws WireException {

@@ -5,6 +5,7 @@ import java.util.function.Consumer;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -147,12 +148,22 @@ public final class LinkWriter {
                 .addAllList(peering.list())
                 .setRememberedEpoch(peering.rememberedEpoch())
                 .setPromised(peering.promised())
-                .setAskedMillis(peering.askedMillis());
+                .setAskedMillis(peering.askedMillis())
+                .setStamp(message(peering.stamp()));
         Endpoint agent = peering.agent();
         if (agent != null) {
             message.setAgent(message(agent));
         }
         return message.build();
+    }
+
+    private static EpochStampMessage message(EpochStamp stamp) {
+        return EpochStampMessage.newBuilder()
+                .setEpoch(stamp.epoch())
+                .setRevision(stamp.revision())
+                .setToken(stamp.token())
+                .setPrimary(stamp.primary())
+                .build();
     }
 
     private static PeerListMessage message(PeerList list) {
@@ -302,7 +313,8 @@ public final class LinkWriter {
                 .setAcknowledges(goal.acknowledges())
                 .setPrimaryPosition(goal.primaryPosition())
                 .setPeers(message(goal.peers()))
-                .setReason(cut(goal.reason()));
+                .setReason(cut(goal.reason()))
+                .setStamp(message(goal.stamp()));
         goal.others()
                 .forEach((member, address) -> message.addOthers(
                         NodeAddressMessage.newBuilder().setName(member).setAddress(message(address))));

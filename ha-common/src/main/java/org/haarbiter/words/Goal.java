@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param peers the members that may extend a primary's lease when no master does
  * @param reason the sentence an operator reads
  * @param others where the group's other members serve, by name: the agent tries once in a while whether a replica could follow them
+ * @param stamp the newest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted
  */
 public record Goal(
         long term,
@@ -37,7 +38,8 @@ public record Goal(
         String primaryPosition,
         PeerList peers,
         String reason,
-        SortedMap<String, Endpoint> others) {
+        SortedMap<String, Endpoint> others,
+        EpochStamp stamp) {
 
     /** Copies the members. */
     public Goal {
@@ -69,7 +71,8 @@ public record Goal(
                 primaryPosition,
                 peers,
                 reason,
-                Collections.emptySortedMap());
+                Collections.emptySortedMap(),
+                EpochStamp.NONE);
     }
 
     /** A copy with these other members. */
@@ -86,7 +89,26 @@ public record Goal(
                 primaryPosition,
                 peers,
                 reason,
-                members);
+                members,
+                stamp);
+    }
+
+    /** A copy with this stamp. */
+    public Goal withStamp(EpochStamp newStamp) {
+        return new Goal(
+                term,
+                epoch,
+                role,
+                source,
+                upTo,
+                leaseMillis,
+                acknowledgers,
+                acknowledges,
+                primaryPosition,
+                peers,
+                reason,
+                others,
+                newStamp);
     }
 
     /** A copy with another position of the primary. */
@@ -103,7 +125,8 @@ public record Goal(
                 position,
                 peers,
                 reason,
-                others);
+                others,
+                stamp);
     }
 
     /** True if the two differ at most in the primary's position. */
@@ -118,7 +141,8 @@ public record Goal(
                 && acknowledges == other.acknowledges
                 && Objects.equals(peers, other.peers)
                 && reason.equals(other.reason)
-                && Objects.equals(others, other.others);
+                && Objects.equals(others, other.others)
+                && stamp.equals(other.stamp);
     }
 
     /**

@@ -13,11 +13,17 @@ import org.jspecify.annotations.Nullable;
  *     whatever happens to the agent
  * @param promised a lease that the agent gave, or may have given before it was restarted, may still be running
  * @param askedMillis how long ago the agent of the group's primary last asked this agent for a lease, in ms; -1 for never
+ * @param stamp the stamp of the newest goal that this agent has accepted, or that an earlier agent has stored
  */
 public record Peering(
-        @Nullable Endpoint agent, List<String> list, long rememberedEpoch, boolean promised, long askedMillis) {
+        @Nullable Endpoint agent,
+        List<String> list,
+        long rememberedEpoch,
+        boolean promised,
+        long askedMillis,
+        EpochStamp stamp) {
     /** The report of an agent that gives no leases and asks for none. */
-    public static final Peering NONE = new Peering(null, List.of(), 0, false, -1);
+    public static final Peering NONE = new Peering(null, List.of(), 0, false, -1, EpochStamp.NONE);
 
     /** Copies the list. */
     public Peering {
@@ -30,6 +36,6 @@ public record Peering(
     }
 
     Peering asked(long millis) {
-        return millis == askedMillis ? this : new Peering(agent, list, rememberedEpoch, promised, millis);
+        return millis == askedMillis ? this : new Peering(agent, list, rememberedEpoch, promised, millis, stamp);
     }
 }

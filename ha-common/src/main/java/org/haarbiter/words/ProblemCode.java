@@ -102,6 +102,7 @@ public enum ProblemCode {
 
     // Groups and members, as the masters see them
     GROUP_NOT_ADOPTED,
+    LOG_BEHIND_AGENTS,
     FAILOVER_BLOCKED,
     FAILOVER_PAUSED,
     FAILOVER_COOLDOWN,

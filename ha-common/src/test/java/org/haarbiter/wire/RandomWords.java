@@ -8,6 +8,7 @@ import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -72,7 +73,7 @@ public final class RandomWords {
                 new Acknowledgements(random.nextInt(66) - 1, random.nextInt(65), count() - 1),
                 new Sighting.Contents(random.nextBoolean(), random.nextBoolean(), text(200)),
                 random.nextInt(200),
-                new Peering(maybe(endpoint()), names(), count(), random.nextBoolean(), count() - 1),
+                new Peering(maybe(endpoint()), names(), count(), random.nextBoolean(), count() - 1, stamp()),
                 new Guard(any(Guard.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? maybe(node()) : null,
                 speaker.attribute(problems()),
@@ -129,7 +130,16 @@ public final class RandomWords {
                 position(kind),
                 new PeerList(names().stream().map(n -> new Peer(n, endpoint())).toList(), random.nextBoolean()),
                 text(WireLimits.SENTENCE),
-                addresses());
+                addresses(),
+                stamp());
+    }
+
+    private EpochStamp stamp() {
+        return new EpochStamp(
+                count(),
+                count(),
+                random.nextLong(),
+                names().stream().findFirst().orElse(""));
     }
 
     public PeerRequest request() {

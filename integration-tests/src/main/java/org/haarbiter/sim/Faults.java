@@ -766,7 +766,7 @@ final class Faults {
     }
 
     void startMaster(SimMaster master) {
-        if (!master.up()) {
+        if (!master.up() && (!world.mastersLost || world.calm)) {
             world.timeline.note("master " + master.name + " starts");
             master.start();
         }

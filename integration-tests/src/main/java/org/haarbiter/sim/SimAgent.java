@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Traits;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peer;
@@ -61,7 +62,7 @@ final class SimAgent extends SimProcess {
     private boolean promoted;
 
     /** The epoch on the agent's disk. */
-    private long knownEpoch;
+    private EpochStamp stored = EpochStamp.NONE;
 
     private long heldUntil = Long.MIN_VALUE;
 
@@ -103,6 +104,11 @@ final class SimAgent extends SimProcess {
         return present == null ? null : present.sighting();
     }
 
+    /** The stamp on the agent's disk. */
+    EpochStamp stored() {
+        return stored;
+    }
+
     void start() {
         begin();
         looking = false;
@@ -119,7 +125,7 @@ final class SimAgent extends SimProcess {
                 new Traits(server.group.kind.toString(), server.group.kind, survives),
                 LIMITS,
                 chance.next(),
-                knownEpoch,
+                stored,
                 heldUntil,
                 wholeInstance,
                 clock());
@@ -170,6 +176,7 @@ final class SimAgent extends SimProcess {
                         server.name + "'s agent went from epoch " + acceptedEpoch + " to " + goal.epoch());
             }
             acceptedEpoch = goal.epoch();
+            world.truth.accepted(server, goal);
             String now = goal.role() + " epoch " + goal.epoch()
                     + (goal.source() == null ? "" : " of " + goal.source().host())
                     + (goal.acknowledgers() == 0 ? "" : " acks " + goal.acknowledgers());
@@ -234,7 +241,7 @@ final class SimAgent extends SimProcess {
         if (promoted && probe != null) {
             world.truth.reportedAfterPromotion(server, heartbeat.sighting());
         }
-        remember(present, heartbeat.sighting().acceptedEpoch());
+        remember(present, heartbeat.sighting().peering().stamp());
         String whole = present.wholeHistory();
         if (!whole.isEmpty()) {
             after(chance.millis(0, 8), () -> wholeInstance = whole);
@@ -245,15 +252,20 @@ final class SimAgent extends SimProcess {
     }
 
     /** Writes an epoch to the agent's disk. That takes a while, and nothing is written if the agent ends meanwhile. */
-    private void remember(AgentCore present, long epoch) {
-        if (epoch <= knownEpoch || remembering) {
+    private void remember(AgentCore present, EpochStamp stamp) {
+        if (!stamp.isAfter(stored) || remembering) {
+            return;
+        }
+        if (stamp.epoch() == stored.epoch()) {
+            // No rule waits for a revision to be stored, so its delay is not simulated.
+            stored = stamp;
             return;
         }
         remembering = true;
         after(chance.percent(90) ? chance.millis(0, 8) : chance.millis(20, 300), () -> {
             remembering = false;
-            knownEpoch = epoch;
-            present.remembered(epoch);
+            stored = stamp;
+            present.remembered(stamp.epoch());
             proceed(present);
         });
     }

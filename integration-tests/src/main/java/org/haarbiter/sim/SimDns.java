@@ -21,13 +21,22 @@ final class SimDns {
             return;
         }
         long delay = chance.percent(5) ? chance.millis(500, 3_000) : chance.millis(1, 10);
-        world.timeline.after(delay, () -> update(group, new Served(epoch, primary)));
+        int restores = world.restores;
+        world.timeline.after(delay, () -> {
+            if (restores == world.restores) {
+                update(group, new Served(epoch, primary));
+            }
+        });
         int life = master.life();
         world.timeline.after(chance.millis(5, 40), () -> {
             if (epoch(first, group) == epoch && epoch(second, group) == epoch) {
                 master.arrive(life, () -> master.namesServed(group, epoch));
             }
         });
+    }
+
+    long epoch(String group) {
+        return epoch(first, group);
     }
 
     private static long epoch(TreeMap<String, Served> server, String group) {

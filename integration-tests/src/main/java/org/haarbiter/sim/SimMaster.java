@@ -49,7 +49,20 @@ final class SimMaster extends SimProcess {
     private static final long GAP = 450_000_000;
     private static final long LATELY = 1_600_000_000;
 
-    private record Item(long term, @Nullable Entry entry) {}
+    record Item(long term, @Nullable Entry entry) {}
+
+    /**
+     * A copy of a master's data directory.
+     *
+     * @param state the state after the entries
+     */
+    record Backup(List<Item> log, long term, ClusterState state) {
+        static final Backup EMPTY = new Backup(List.of(), 0, ClusterState.empty());
+
+        int index() {
+            return log.size();
+        }
+    }
 
     private final World world;
     private final Masters masters;
@@ -140,6 +153,18 @@ final class SimMaster extends SimProcess {
     void stop(String how) {
         world.timeline.note("master " + name + " ended: " + how);
         end();
+    }
+
+    Backup backUp() {
+        return new Backup(List.copyOf(log.subList(0, applied)), term, state);
+    }
+
+    /** Replaces the data directory of this stopped master. */
+    void restore(Backup backup) {
+        log.clear();
+        log.addAll(backup.log());
+        term = backup.term();
+        votedFor = null;
     }
 
     // ---- Raft

@@ -35,6 +35,11 @@ public final class Simulation {
 
     static final int RESTORE_FAULTS_STEP = 10;
 
+    /** Seeds that end in this digit also restore or empty all masters. */
+    static final int MASTER_RESTORE_FIRST_SEED = 3;
+
+    static final int MASTER_RESTORE_STEP = 10;
+
     private static final long SECOND = 1_000_000_000L;
     private static final long PATIENCE = 8 * SECOND;
 
@@ -95,6 +100,7 @@ public final class Simulation {
         String sentence = "";
         try {
             play(
+                    seed % MASTER_RESTORE_STEP == MASTER_RESTORE_FIRST_SEED,
                     world,
                     chance,
                     fleet > 0,
@@ -152,7 +158,8 @@ public final class Simulation {
                         Drills.KILL);
     }
 
-    private static void play(World world, Chance chance, boolean storm, boolean isolation, boolean restores) {
+    private static void play(
+            boolean masterRestores, World world, Chance chance, boolean storm, boolean isolation, boolean restores) {
         Faults faults = new Faults(world, chance.split("faults"));
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
@@ -165,6 +172,9 @@ public final class Simulation {
         }
         if (restores) {
             new RestoreFaults(world, faults, chance.split("restore-faults")).start();
+        }
+        if (masterRestores) {
+            new MasterRestoreFaults(world, faults, chance.split("master-restore-faults")).start();
         }
         if (storm) {
             faults.storm(safety);
@@ -289,6 +299,12 @@ public final class Simulation {
                 }
                 // What was ordered takes its time.
                 boolean patient = world.timeline.now() < Math.max(healed + PATIENCE, group.orderedAt + ORDER_TAKES);
+                if (world.restores > 0) {
+                    MasterRestoreFaults.operate(world, group, patient);
+                }
+                if (!patient && world.why(group).contains("LOG_OUTDATED holds")) {
+                    continue;
+                }
                 if (!patient && committed == null) {
                     SimServer likely = likelyPrimary(world, group);
                     Outcome outcome = world.command(

@@ -18,6 +18,7 @@ import org.haarbiter.master.core.state.PromiseEntries;
 import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.words.Goal;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,8 @@ final class Truth {
             this.invariant = invariant;
         }
     }
+
+    static final String EPOCH_REUSED = "2 no epoch is reused";
 
     /** The slack on the lag bound. A position is older than the moment at which it was heard, by one probe and a slow link. */
     private static final long BOUND_SLACK_MILLIS = 1_200;
@@ -80,6 +83,9 @@ final class Truth {
             lossAccepted = true;
         }
 
+        /** The primary that agents were told for each epoch. */
+        final TreeMap<Long, String> primaries = new TreeMap<>();
+
         boolean diverged;
         long acknowledgedAt = Long.MIN_VALUE;
 
@@ -109,6 +115,33 @@ final class Truth {
 
     ClusterState newest() {
         return states.isEmpty() ? ClusterState.empty() : states.get(states.size() - 1);
+    }
+
+    /** Forgets the log after this index, to which all masters were restored. What servers and clients saw stays known. */
+    void restored(int index) {
+        while (!indexes.isEmpty() && indexes.get(indexes.size() - 1) > index) {
+            indexes.remove(indexes.size() - 1);
+            states.remove(states.size() - 1);
+        }
+        groups.values().forEach(about -> about.switchingSince = Long.MAX_VALUE);
+    }
+
+    /** Checks that no two agents accept different primaries for one epoch, as they would from masters that reuse it. */
+    void accepted(SimServer server, Goal goal) {
+        String primary = goal.stamp().primary();
+        String before =
+                primary.isEmpty() ? null : known(server.group.name).primaries.putIfAbsent(goal.epoch(), primary);
+        if (before != null && !before.equals(primary)) {
+            throw violated(
+                    EPOCH_REUSED,
+                    server.name + " accepts " + primary + " as the primary of epoch " + goal.epoch() + ", which was "
+                            + before);
+        }
+    }
+
+    /** The member that agents were last told to be the primary. */
+    String newestPrimary(SimGroup group) {
+        return known(group.name).primaries.lastEntry().getValue();
     }
 
     void applied(SimMaster by, int index, Entry entry, ClusterState before, ClusterState after) {
@@ -176,7 +209,7 @@ final class Truth {
             about.followers = was.followers().stream().map(Member::name).toList();
         }
         if (is.phase() instanceof Phase.Promoting
-                && (was == null || !was.phase().equals(is.phase()))) {
+                && (was == null || was.epoch() != is.epoch() || !was.phase().equals(is.phase()))) {
             about.writerEpochs.put(is.primary(), is.epoch());
             about.choseLossless = is.durability() == Durability.LOSSLESS;
         }

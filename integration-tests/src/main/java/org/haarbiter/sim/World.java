@@ -74,6 +74,12 @@ final class World {
     long writes;
     boolean calm;
 
+    /** True while no master can start, because all are being restored. */
+    boolean mastersLost;
+
+    /** How often the masters were restored. Messages of the masters before a restore do not arrive after it. */
+    int restores;
+
     World(Shape shape, Chance chance, boolean everything) {
         this.shape = shape;
         this.chance = chance;
@@ -191,7 +197,11 @@ final class World {
 
     void answer(SimMaster master, SimAgent agent, Answer answer) {
         String to = agent.server.name;
+        int sentAfter = restores;
         network.connected(master.name, to, () -> {
+            if (sentAfter != restores) {
+                return;
+            }
             int life = agent.life();
             agent.arrive(life, () -> agent.answered(master, answer));
         });
@@ -237,7 +247,9 @@ final class World {
     @Nullable
     Outcome command(Command command) {
         SimMaster leader = leader();
-        if (leader == null) {
+        // A command overrides the protection of a log that may be outdated, so operators wait until the members are
+        // back.
+        if (leader == null || (restores > 0 && !calm)) {
             return null;
         }
         Outcome outcome = leader.command(command);

@@ -18,6 +18,7 @@ import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -89,6 +90,7 @@ final class PretendedMember implements LinkClientListener {
     private Role role = Role.OBSERVE;
     private long term;
     private long epoch;
+    private EpochStamp stamp = EpochStamp.NONE;
     private int acknowledgers;
     private List<String> peers = List.of();
     private boolean dead;
@@ -228,7 +230,7 @@ final class PretendedMember implements LinkClientListener {
                 new Acknowledgements(writable ? replicas - data.lost.size() : 0, acknowledgers, 0),
                 new Sighting.Contents(true, false, ""),
                 100,
-                new Peering(new Endpoint(speaker.address().host(), 7401), peers, epoch, false, -1),
+                new Peering(new Endpoint(speaker.address().host(), 7401), peers, epoch, false, -1, stamp),
                 new Guard(Guard.Kind.ALWAYS, 500),
                 null,
                 List.of(),
@@ -258,6 +260,7 @@ final class PretendedMember implements LinkClientListener {
         answered = answer.sequence();
         term = goal.term();
         epoch = goal.epoch();
+        stamp = goal.stamp();
         peers = goal.peers().names();
         if (role == Role.OBSERVE) {
             return;

@@ -33,7 +33,34 @@ final class BugList {
                 invariant);
     }
 
+    /** A mutant that only the seeds with restored masters can catch. */
+    private static Bug restoreBug(String story, String file, String right, String wrong) {
+        return new Bug(
+                story,
+                file,
+                List.of(right, wrong),
+                Simulation.MASTER_RESTORE_FIRST_SEED,
+                Simulation.MASTER_RESTORE_STEP,
+                2_000,
+                null);
+    }
+
     static final List<Bug> USUAL = List.of(
+            restoreBug(
+                    "restored masters ignore an agent that knows more than the log",
+                    master("hearing/EpochReports"),
+                    "if (!group.knows(report.stamp)) {",
+                    "if (report.stamp.epoch() < 0) {"),
+            restoreBug(
+                    "restored masters act before enough agents have reported",
+                    master("hearing/EpochReports"),
+                    "return confirmed || enoughReported(group);",
+                    "return true;"),
+            restoreBug(
+                    "restored masters adopt a group below the epoch that its agents have stored",
+                    master("state/MemberEntries"),
+                    "Math.max(reportedEpoch, former",
+                    "Math.max(0, former"),
             new Bug(
                     "a restarted primary is trusted without its replicas, though it was restored from a snapshot",
                     master("rules/Holders"),
@@ -183,7 +210,8 @@ final class BugList {
             bug(
                     "the agent takes older goals",
                     agent("Dialogue"),
-                    "                && wish.supersedes(term, present == null ? Long.MAX_VALUE : present.epoch())\n"
+                    "                && (wish.supersedes(term, present == null ? Long.MAX_VALUE : present.epoch())\n"
+                            + "                        || fromRestoredMasters(answer))\n"
                             + "                && (wish.term() > term || answer.sequence() >= answeredSequence)\n"
                             + "                && (present == null || wish.epoch() >= present.epoch());",
                     "                ;",

@@ -89,7 +89,8 @@ public final class MemoryDns implements DnsProvider {
             return new PublishOutcome(
                     Result.NEWER_EPOCH,
                     wanted.epochName() + " holds epoch " + held + ", newer than " + wanted.epoch() + " of group "
-                            + wanted.group() + ". Nothing was changed");
+                            + wanted.group() + ". Nothing was changed",
+                    held);
         }
         if (!differences(wanted).isEmpty()) {
             changes++;

@@ -243,7 +243,8 @@ public final class PowerDnsApiProvider implements DnsProvider {
                     Result.NEWER_EPOCH,
                     records.epochName() + " holds epoch " + held.epoch() + ", newer than " + records.epoch()
                             + " of group " + part.wanted.group() + ": another leader has switched it since. Nothing"
-                            + " was changed");
+                            + " was changed",
+                    held.epoch());
         } else if (reading.state() == ServerReading.State.MATCHES) {
             part.outcome = new PublishOutcome(Result.PUBLISHED, "");
         } else {

@@ -175,7 +175,8 @@ final class Publication {
                         Result.NEWER_EPOCH,
                         records.epochName() + " holds epoch " + held.epoch() + ", newer than " + records.epoch()
                                 + " of group " + part.wanted.group() + ": another leader has switched it since. Nothing"
-                                + " was changed");
+                                + " was changed",
+                        held.epoch());
             } else if (reading.state() == ServerReading.State.MATCHES) {
                 part.outcome = new PublishOutcome(Result.PUBLISHED, ""); // also where only the answer was lost
             }

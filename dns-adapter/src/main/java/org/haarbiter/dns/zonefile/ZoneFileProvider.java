@@ -122,7 +122,8 @@ public final class ZoneFileProvider implements DnsProvider {
                         Result.NEWER_EPOCH,
                         settings.file() + ": " + records.epochName() + " holds epoch " + held.epoch()
                                 + ", newer than " + records.epoch() + " of group " + group.group()
-                                + ": another leader has switched it since. Nothing was changed"));
+                                + ": another leader has switched it since. Nothing was changed",
+                        held.epoch()));
             } else {
                 if (reading.state() != ServerReading.State.MATCHES) {
                     names.put(records);

@@ -7,6 +7,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Traits;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Answer;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -52,6 +53,7 @@ public final class AgentCore {
     private @Nullable Observation unreached;
 
     private @Nullable Goal goal;
+    private EpochStamp stamp;
     private String deadInstance = "";
     private String deathEvidence = "";
 
@@ -61,7 +63,7 @@ public final class AgentCore {
      * Creates the core of a new agent.
      *
      * @param session a number that is drawn anew at each start
-     * @param knownEpoch the newest epoch that an earlier agent of this member accepted; 0 if the member was never adopted
+     * @param stored the newest stamp that an earlier agent of this member accepted; {@link EpochStamp#NONE} if the member was never adopted
      * @param heldUntilNanos the end of the lease that an earlier agent held when it stopped in good order;
      *     {@link Long#MIN_VALUE} if it isn't known
      * @param wholeInstance the server process that an earlier agent knew to hold everything it ever acknowledged; empty for none,
@@ -72,10 +74,12 @@ public final class AgentCore {
             Traits traits,
             AgentLimits limits,
             long session,
-            long knownEpoch,
+            EpochStamp stored,
             long heldUntilNanos,
             String wholeInstance,
             long nowNanos) {
+        long knownEpoch = stored.epoch();
+        this.stamp = stored;
         this.identity = identity;
         this.speaker = new Sighting.Speaker(
                 identity.group(),
@@ -87,7 +91,7 @@ public final class AgentCore {
         this.traits = traits;
         this.clocks = new Clocks(limits);
         this.session = session;
-        this.dialogue = new Dialogue(session);
+        this.dialogue = new Dialogue(session, AgentLimits.nanos(limits.leaseMillis()));
         this.lease = new WriteLease(limits);
         this.fences = new Fences(limits, traits, lease, knownEpoch, heldUntilNanos, nowNanos);
         this.peers = new Peers(identity, session, dialogue, lease);
@@ -292,6 +296,9 @@ public final class AgentCore {
             surplus = "";
         }
         goal = wish;
+        if (wish.stamp().isAfter(stamp)) {
+            stamp = wish.stamp();
+        }
         if (wish.role() == Role.DRAINED || wish.role() == Role.KILLED) {
             // Draining must end by when the permission does: the leader counts on it where it loses sight of this
             // member.
@@ -505,7 +512,7 @@ public final class AgentCore {
                         server.acknowledgements().replicaHosts()),
                 new Sighting.Contents(history.complete() && !rebuilding, rebuilding, surplus),
                 identity.electable() && !rebuilding ? server.priority() : 0,
-                promises.peering(wish, clocks.nanos()),
+                promises.peering(wish, stamp, clocks.nanos()),
                 Guard.NONE,
                 server.node(),
                 speaker.attribute(problems),

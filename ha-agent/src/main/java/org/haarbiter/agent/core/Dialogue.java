@@ -26,7 +26,13 @@ final class Dialogue {
     /** The first heartbeat that reported the present process, or its death. Older heartbeats were about something else. */
     private long processSequence;
 
-    Dialogue(long session) {
+    private final long leaseNanos;
+
+    /** When the newest answer was accepted. */
+    private long acceptedNanos;
+
+    Dialogue(long session, long leaseNanos) {
+        this.leaseNanos = leaseNanos;
         this.session = session;
     }
 
@@ -68,9 +74,18 @@ final class Dialogue {
         Goal wish = answer.goal();
         return answer.session() == session
                 && answer.sequence() >= processSequence
-                && wish.supersedes(term, present == null ? Long.MAX_VALUE : present.epoch())
+                && (wish.supersedes(term, present == null ? Long.MAX_VALUE : present.epoch())
+                        || fromRestoredMasters(answer))
                 && (wish.term() > term || answer.sequence() >= answeredSequence)
                 && (present == null || wish.epoch() >= present.epoch());
+    }
+
+    /**
+     * True if the answered heartbeat was sent after a whole lease without any answer. A quorum has confirmed the sender since then, so it
+     * is no deposed leader: its term is lower because the masters were restored. The wait keeps two live arbiter clusters from alternating.
+     */
+    private boolean fromRestoredMasters(Answer answer) {
+        return sentNanos(answer.sequence()) >= acceptedNanos + leaseNanos;
     }
 
     /**
@@ -85,6 +100,7 @@ final class Dialogue {
         }
         term = answer.goal().term();
         answeredSequence = answer.sequence();
+        acceptedNanos = nowNanos;
         add(answers, new Mark(answeredSequence, nowNanos));
     }
 

@@ -2,6 +2,7 @@ package org.haarbiter.agent.core;
 
 import java.util.List;
 import java.util.function.Predicate;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.PeerAnswer;
 import org.haarbiter.words.PeerRequest;
@@ -69,13 +70,14 @@ final class Promises {
     }
 
     /** The report to the masters about the group's agents. */
-    Peering peering(@Nullable Goal goal, long nowNanos) {
+    Peering peering(@Nullable Goal goal, EpochStamp stamp, long nowNanos) {
         return new Peering(
                 identity.agent(),
                 goal != null && goal.role() == Role.PRIMARY ? goal.peers().names() : List.of(),
                 rememberedEpoch,
                 running(nowNanos),
-                askedNanos == Long.MIN_VALUE ? -1 : Math.max(0, (nowNanos - askedNanos) / 1_000_000));
+                askedNanos == Long.MIN_VALUE ? -1 : Math.max(0, (nowNanos - askedNanos) / 1_000_000),
+                stamp);
     }
 
     /**

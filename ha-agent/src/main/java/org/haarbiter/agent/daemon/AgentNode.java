@@ -27,6 +27,7 @@ import org.haarbiter.settings.Timing;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.PeerAnswer;
@@ -74,7 +75,7 @@ public final class AgentNode implements AutoCloseable {
 
     // Only the loop's thread uses these.
     private final AgentCore core;
-    private long rememberedEpoch;
+    private EpochStamp storedStamp;
     private boolean remembering;
     private @Nullable Problem epochProblem;
 
@@ -101,11 +102,10 @@ public final class AgentNode implements AutoCloseable {
 
         this.supervision = supervision;
         this.epochFile = new EpochFile(stateDirectory);
-        long knownEpoch = epochFile.read();
-        this.rememberedEpoch = knownEpoch;
+        this.storedStamp = epochFile.read();
         this.stateProbe = new StateDirectoryProbe(
                 stateDirectory, StateDirectoryProbe::writeFile, StateDirectoryProbe.INTERVAL, Ticker.SYSTEM);
-        if (knownEpoch > 0) {
+        if (storedStamp.epoch() > 0) {
             engine.markAdopted();
         }
         this.leftLease = new LeftLease(stateDirectory);
@@ -128,13 +128,13 @@ public final class AgentNode implements AutoCloseable {
                         timing.driftPerMille(),
                         clientEvictionMillis),
                 new SecureRandom().nextLong(),
-                knownEpoch,
+                storedStamp,
                 left == Long.MIN_VALUE ? left : now + left,
                 wholeHistory.read(),
                 now);
         this.links = new LinkLoop();
         LinkSettings linkSettings = LinkSettings.of(timing);
-        Heard heard = new Heard(sources);
+        Heard heard = new Heard();
         for (Endpoint address : masterAddresses) {
             masters.add(new LinkClient(
                     address,
@@ -224,16 +224,19 @@ public final class AgentNode implements AutoCloseable {
     private void send(List<LinkClient> receivers, Heartbeat heartbeat) {
         LinkClient.sendToAll(receivers, heartbeat);
         supervision.status(() -> status(heartbeat.sighting()));
-        long epoch = heartbeat.sighting().acceptedEpoch();
+        EpochStamp stamp = heartbeat.sighting().peering().stamp();
         // A stored epoch means that the member is adopted, which an observed member of an adopted group is not.
-        if (epoch > rememberedEpoch && !remembering && loop.managed()) {
+        if (stamp.isAfter(storedStamp) && !remembering && loop.managed()) {
             remembering = true;
-            remember(epoch);
+            remember(stamp);
+        }
+        Goal goal = core.goal();
+        if (goal != null) {
+            sources.told(goal);
         }
         wholeHistory.saw(core.wholeHistory(), epochWriter);
         Sighting server = heartbeat.sighting();
         if (server.state() == ServerState.RUNNING || server.state() == ServerState.REFUSING) {
-            Goal goal = core.goal();
             adoption.update(
                     server.instance(),
                     goal != null && goal.role() != Role.OBSERVE,
@@ -241,12 +244,13 @@ public final class AgentNode implements AutoCloseable {
         }
     }
 
-    private void remember(long epoch) {
+    private void remember(EpochStamp stamp) {
+        long epoch = stamp.epoch();
         try {
             epochWriter.execute(() -> {
                 Problem problem = null;
                 try {
-                    epochFile.write(epoch);
+                    epochFile.write(stamp);
                 } catch (IOException e) {
                     problem = Problem.warning(
                             ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
@@ -254,19 +258,19 @@ public final class AgentNode implements AutoCloseable {
                             "Free space in the state directory, or fix its permissions.");
                 }
                 Problem failure = problem;
-                loop.post(() -> remembered(epoch, failure));
+                loop.post(() -> remembered(stamp, failure));
             });
         } catch (RejectedExecutionException e) {
             LOG.warn("epoch {} isn't remembered: the agent is stopping", epoch);
         }
     }
 
-    private void remembered(long epoch, @Nullable Problem problem) {
+    private void remembered(EpochStamp stamp, @Nullable Problem problem) {
         // Where it failed the next heartbeat tries again.
         remembering = false;
         if (problem == null) {
-            rememberedEpoch = epoch;
-            loop.remembered(epoch);
+            storedStamp = stamp;
+            loop.remembered(stamp.epoch());
         } else if (!problem.equals(epochProblem)) {
             LOG.error("{}", problem);
         }
@@ -345,16 +349,10 @@ public final class AgentNode implements AutoCloseable {
 
     /** The listener for messages from masters and peers. A message that comes before the loop exists is dropped: it will be sent again. */
     private static final class Heard implements LinkClientListener {
-        private final SourceTrials sources;
-
         volatile @Nullable AgentLoop loop;
 
         /** The master that answered last, since only a leader answers. */
         volatile @Nullable Endpoint leader;
-
-        Heard(SourceTrials sources) {
-            this.sources = sources;
-        }
 
         @Override
         public void connected(Endpoint master) {
@@ -364,7 +362,6 @@ public final class AgentNode implements AutoCloseable {
         @Override
         public void answer(Endpoint master, Answer answer) {
             leader = master;
-            sources.told(answer.goal());
             AgentLoop running = loop;
             if (running != null) {
                 running.answered(answer);

@@ -3,11 +3,16 @@ package org.haarbiter.agent.daemon;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.disk.Durable;
+import org.haarbiter.words.EpochStamp;
 
-/** Remembers, over restarts of the agent, the newest epoch that its member was given. For one thread. */
+/** Remembers, over restarts of the agent, the newest epoch that its member was given, with its stamp. For one thread. */
 final class EpochFile {
     private static final String NAME = "epoch";
+    private static final Pattern FORMAT = Pattern.compile("(\\d{1,18}) (\\d{1,18}) ([0-9a-f]{1,16})(?: (\\S+))?");
 
     private final Path file;
 
@@ -17,23 +22,29 @@ final class EpochFile {
         this.file = directory.resolve(NAME);
     }
 
-    /** Reads the epoch; 0 if the member was never given an epoch. */
-    long read() throws IOException {
+    /** Reads the stamp; {@link EpochStamp#NONE} if the member was never given an epoch. */
+    EpochStamp read() throws IOException {
         if (!Files.exists(file)) {
-            return 0;
+            return EpochStamp.NONE;
         }
         String text = Files.readString(file).strip();
-        try {
-            return Long.parseLong(text);
-        } catch (NumberFormatException e) {
-            throw new IOException(
-                    file + ": '" + text + "' (must be a number; remove the file if the member is new)", e);
+        Matcher fields = FORMAT.matcher(text);
+        if (!fields.matches()) {
+            throw new IOException(file + ": '" + text
+                    + "' (must be EPOCH REVISION TOKEN [PRIMARY]; remove the file if the member is new)");
         }
+        return new EpochStamp(
+                Long.parseLong(fields.group(1)),
+                Long.parseLong(fields.group(2)),
+                Long.parseUnsignedLong(fields.group(3), 16),
+                Objects.requireNonNullElse(fields.group(4), ""));
     }
 
-    /** Writes the epoch, and waits until it is on the disk. */
-    void write(long epoch) throws IOException {
-        Durable.replace(file, epoch + "\n");
+    /** Writes the stamp, and waits until it is on the disk. */
+    void write(EpochStamp stamp) throws IOException {
+        String line =
+                stamp.epoch() + " " + stamp.revision() + " " + Long.toHexString(stamp.token()) + " " + stamp.primary();
+        Durable.replace(file, line.strip() + "\n");
     }
 
     /** True if an agent with this state directory has accepted an epoch, so that its server may hold a lease; also if that is unknown. */

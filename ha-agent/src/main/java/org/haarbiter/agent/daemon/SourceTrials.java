@@ -58,11 +58,6 @@ final class SourceTrials implements AutoCloseable {
 
     private long silentTurns;
 
-    /** The newest term of a leader that has answered. Written by the thread that hears answers. */
-    private long term;
-
-    private long epoch = Long.MAX_VALUE;
-
     /** The trials, by member. Only the trials' thread uses the map. */
     private final Map<String, Trial> trials = new HashMap<>();
 
@@ -85,13 +80,9 @@ final class SourceTrials implements AutoCloseable {
         thread.scheduleWithFixedDelay(this::turn, TURN_MILLIS, TURN_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** Takes a leader's goal, which names the members to try. One thread at a time. */
+    /** Takes the agent's accepted goal, which names the members to try. One thread at a time. */
     void told(Goal goal) {
-        if (goal.supersedes(term, epoch)) {
-            epoch = goal.epoch();
-            term = goal.term();
-            wanted = goal.others();
-        }
+        wanted = goal.others();
     }
 
     /**

@@ -19,6 +19,7 @@ import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.settings.Timing;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -51,7 +52,7 @@ class ServedServerTest {
         StopHook.fenceAndClose(settings);
         assertThat(witness.observe(LIMIT).writable()).isTrue();
 
-        new EpochFile(directory).write(1);
+        new EpochFile(directory).write(new EpochStamp(1, 1, -1, "db-1"));
         StopHook.fenceAndClose(settings);
         assertThat(witness.observe(LIMIT).writable()).isFalse();
     }
@@ -93,7 +94,7 @@ class ServedServerTest {
         await(served::up);
         assertThat(server.write("before", 1_000)).isTrue();
 
-        Files.writeString(directory.resolve("epoch"), "1");
+        Files.writeString(directory.resolve("epoch"), "1 1 7f db-1");
         stall.set(true);
         await(release::hasQueuedThreads);
         await(() -> {

@@ -36,8 +36,8 @@ class SourceTrialsTest {
         return TimeUnit.SECONDS.toNanos(seconds);
     }
 
-    private void told(long term, Map<String, Endpoint> others) {
-        trials.told(new Goal(term, 1, Role.OBSERVE, null, "", 0, 0, false, "", PeerList.NONE, "")
+    private void told(Map<String, Endpoint> others) {
+        trials.told(new Goal(1, 1, Role.OBSERVE, null, "", 0, 0, false, "", PeerList.NONE, "")
                 .withOthers(new TreeMap<>(others)));
     }
 
@@ -55,7 +55,7 @@ class SourceTrialsTest {
 
     @Test
     void eachIsTriedSoonAfterTheStartAndThenOnceInAWhile() {
-        told(1, Map.of("b", B, "c", C));
+        told(Map.of("b", B, "c", C));
         pass(10);
         assertThat(tried).containsExactlyInAnyOrder(B, C);
         pass(30);
@@ -65,7 +65,7 @@ class SourceTrialsTest {
 
     @Test
     void aSilentSourceIsTriedOnceAheadOfSchedule() {
-        told(1, Map.of("b", B, "c", C));
+        told(Map.of("b", B, "c", C));
         trials.observed(new ReplicationStatus(B, true, true, "", "", 0, 200));
         pass(10);
         tried.clear();
@@ -81,7 +81,7 @@ class SourceTrialsTest {
     @Test
     void oneFailureIsChanceAndTwoInARowAreTold() {
         broken.put(B, AWAY);
-        told(1, Map.of("b", B));
+        told(Map.of("b", B));
         pass(6);
         assertThat(tried).hasSize(1);
         assertThat(trials.unreached()).isEmpty();
@@ -95,19 +95,15 @@ class SourceTrialsTest {
     @Test
     void whoIsGoneOrHasMovedIsForgotten() {
         broken.put(B, AWAY);
-        told(2, Map.of("b", B));
+        told(Map.of("b", B));
         pass(12);
         assertThat(trials.unreached()).containsKey("b");
-        // Of a leader that was replaced.
-        told(1, Map.of());
-        pass(1);
-        assertThat(trials.unreached()).containsKey("b");
-        told(2, Map.of("b", C));
+        told(Map.of("b", C));
         pass(1);
         assertThat(trials.unreached()).isEmpty();
         pass(5);
         assertThat(tried).endsWith(C);
-        told(2, Map.of());
+        told(Map.of());
         pass(60);
         assertThat(trials.unreached()).isEmpty();
     }

@@ -16,6 +16,7 @@ import org.haarbiter.scenario.Line;
 import org.haarbiter.scenario.Transcript;
 import org.haarbiter.words.Answer;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peer;
@@ -215,7 +216,7 @@ final class Script {
                 new Traits("mariadb", PositionKind.MARIADB_GTID, survives),
                 limits,
                 session,
-                knownEpoch,
+                new EpochStamp(knownEpoch, 0, 0, ""),
                 heldUntil,
                 whole,
                 nowNanos);

@@ -3,6 +3,7 @@ package org.haarbiter.master.admin;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -30,6 +31,7 @@ import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.hearing.WhenArbiterLost;
 import org.haarbiter.master.core.rules.Advice;
 import org.haarbiter.master.core.rules.Explanation;
+import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.state.Durability;
@@ -378,6 +380,14 @@ final class GroupReading {
         if (group == null) {
             return GroupState.NOT_ADOPTED;
         }
+        if (LogRecovery.outdated(view)) {
+            boolean writable = heard.keySet().stream()
+                    .anyMatch(member -> fresh(member)
+                            && Objects.requireNonNull(heard.get(member))
+                                    .sighting()
+                                    .writable());
+            return writable ? GroupState.DEGRADED : GroupState.DOWN;
+        }
         boolean open = primaryIsOpen() || stillHeardByReplica();
         if (!(group.phase() instanceof Phase.Steady)) {
             boolean stuck = millis(view.nowNanos() - view.remembered().phaseSinceNanos()) >= STUCK_MILLIS;
@@ -412,6 +422,16 @@ final class GroupReading {
             }
             return;
         }
+        if (LogRecovery.outdated(view)) {
+            problems.add(
+                    blocking == null
+                            ? Problem.critical(
+                                    ProblemCode.LOG_BEHIND_AGENTS,
+                                    "The masters have an older state than the agents, and are catching up.",
+                                    "")
+                            : blocked(ProblemCode.LOG_BEHIND_AGENTS, "Automatic failover is off: ", blocking));
+            return;
+        }
         if (!(group.phase() instanceof Phase.Steady)) {
             Explanation awaited = awaited();
             String message = "The switch to epoch " + group.epoch() + " has been under way for "
@@ -437,11 +457,13 @@ final class GroupReading {
                                     + " is not known to be writable, and the pause blocks automatic failover."));
         }
         if (names.state().equals("pending")) {
-            problems.add(Problem.warning(
-                    ProblemCode.DNS_PENDING,
-                    Problem.sentence("Not every DNS server serves the records of epoch " + group.epoch() + " yet"
-                            + (names.detail().isEmpty() ? "" : ": " + names.detail())),
-                    "If this persists, find the server with 'hactl dns " + name + "' and fix it."));
+            problems.add(
+                    Problem.warning(
+                            ProblemCode.DNS_PENDING,
+                            Problem.sentence("Not every DNS server serves the records of epoch " + group.epoch()
+                                    + " yet" + (names.detail().isEmpty() ? "" : ": " + names.detail())),
+                            "If this persists, find the server with 'hactl dns " + name
+                                    + "' and fix it. If the masters were restored or replaced, run 'hactl dns repair --reason ...'."));
         }
         findMissingProtection(group);
         findFailoverObstacles(group);
@@ -944,7 +966,8 @@ final class GroupReading {
             Problem stateProblem = stateProblem(s, role);
             if (stateProblem != null) {
                 found.add(notRunning(stateProblem, role));
-            } else {
+            } else if (!LogRecovery.outdated(view)) {
+                // The roles in an outdated log would lead to harmful advice, such as to rebuild the newest primary.
                 findRoleProblems(role, last, found);
             }
             if (logged != null && last.addressDiffers(logged)) {

@@ -316,8 +316,9 @@ public final class Arbiter {
         for (GroupMemory memory : memories.stirredSince(servingNanos)) {
             Group group = memory.group();
             String name = memory.name();
-            Serving found =
-                    group == null ? null : faults.alone(name, () -> memory.serving(view(name, nowNanos, wallMillis)));
+            Serving found = group == null || memory.logInDoubt()
+                    ? null
+                    : faults.alone(name, () -> memory.serving(view(name, nowNanos, wallMillis)));
             if (group != null && found != null && !found.equals(group.names().serving())) {
                 changes.put(group.name(), found);
             }
@@ -374,6 +375,15 @@ public final class Arbiter {
 
     /** The answer that a command would get now. Nothing changes. */
     public Outcome judge(Command command, long nowNanos, long wallMillis) {
+        if (command instanceof Command.RaiseSerial) {
+            // Secondaries would replace their newer records with those of the outdated log.
+            for (GroupMemory memory : memories.all()) {
+                if (memory.logInDoubt()) {
+                    return Outcome.refused("the serial number is not raised while the log may be outdated for group '"
+                            + memory.name() + "' (hactl why " + memory.name() + ")");
+                }
+            }
+        }
         Outcome outcome =
                 Commands.judge(state, groups(), command, () -> view(command.group(), nowNanos, wallMillis), wallMillis);
         Outcome collision = outcome.entry() != null && command instanceof Command.ConfirmAddresses confirm

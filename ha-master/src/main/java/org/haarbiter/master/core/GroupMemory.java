@@ -8,6 +8,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.hearing.ClusterSightings;
+import org.haarbiter.master.core.hearing.EpochReports;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.HighWaterMarks;
 import org.haarbiter.master.core.hearing.Limits;
@@ -18,12 +19,14 @@ import org.haarbiter.master.core.hearing.Speechless;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.hearing.Voices;
 import org.haarbiter.master.core.rules.Goals;
+import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.WhoIsWell;
 import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Serving;
+import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Problem;
@@ -47,6 +50,7 @@ final class GroupMemory {
     private final Attention attention;
     private final WriteAvailabilityTracker writes;
     private final Voices voices = new Voices();
+    private final EpochReports epochs = new EpochReports();
     private final Speechless speechless = new Speechless();
     private final TreeMap<String, Heard> heard = new TreeMap<>();
 
@@ -133,6 +137,7 @@ final class GroupMemory {
         }
         if (!sighting.reached()) {
             speechless.heard(heartbeat, arrivedNanos);
+            epochs.record(heartbeat, arrivedNanos, silenceNanos);
             attention.news();
             return null;
         }
@@ -148,6 +153,9 @@ final class GroupMemory {
                                     + ". The agent of the server at " + sighting.address() + " is ignored.",
                             "Stop it, or give it its own member name. If it is meant to replace the other agent, stop that one and restart this one.")
                     .about(sighting.member());
+        }
+        if (epochs.record(heartbeat, arrivedNanos, silenceNanos)) {
+            attention.news();
         }
         boolean goesOn = voices.goesOn(heartbeat);
         long looked = voices.heard(heartbeat, arrivedNanos);
@@ -214,11 +222,27 @@ final class GroupMemory {
         heard.put(member, now);
         if (group != null && member.equals(group.primary())) {
             writes.primaryReported(now);
+            confirmByPrimary(group);
         }
         if (group != null && member.equals(group.primary()) && now.sighting().openEpoch() == group.epoch()) {
             history.add(
                     now.lookedNanos(), now.received(), now.sighting().received().length());
         }
+    }
+
+    /** A primary that had been replaced would have lost its lease, so a writable one shows that the log is current. */
+    private void confirmByPrimary(Group group) {
+        Heard primary = heard.get(group.primary());
+        if (primary != null
+                && primary.sighting().writable()
+                && primary.sighting().instance().equals(group.primaryInstance())) {
+            epochs.confirm();
+        }
+    }
+
+    /** See {@link EpochReports#blocks}. */
+    boolean logInDoubt() {
+        return epochs.blocks(adopted);
     }
 
     /** Forgets the members' reports, after they made a rule fail. A report counts again only once its member has repeated it. */
@@ -261,7 +285,11 @@ final class GroupMemory {
     /** The agents' other statements, besides each member's latest report. */
     Said said(long nowNanos) {
         return new Said(
-                speechless.since(nowNanos - silenceNanos), clustersAtWork(nowNanos), history, lateNanos(nowNanos));
+                speechless.since(nowNanos - silenceNanos),
+                clustersAtWork(nowNanos),
+                history,
+                lateNanos(nowNanos),
+                epochs);
     }
 
     /** The recent reports of the agents of a cluster member's nodes, one for each node; empty if the member is a single server. */
@@ -301,6 +329,7 @@ final class GroupMemory {
     boolean applied(Group group, long nowNanos) {
         Group was = adopted;
         adopted = group;
+        confirmByPrimary(group);
         attention.news();
         if (was == null || !was.primary().equals(group.primary())) {
             writes.primaryChanged(nowNanos);
@@ -394,6 +423,9 @@ final class GroupMemory {
 
     void proposed(Entry entry, long nowNanos) {
         pending = entry;
+        if (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted) {
+            epochs.confirm();
+        }
         attention.news();
         times.decided(nowNanos);
     }
@@ -465,9 +497,12 @@ final class GroupMemory {
     Goal goal(String member, long term) {
         Heard last = heardOf(member);
         // One that is being taken off may have come back meanwhile: it must not follow, and acknowledge.
-        return last == null || takesOff(member) || waitsForPrimary(member)
-                ? null
-                : Goals.of(group(), last, heard(), history(), term, limits);
+        if (last == null || takesOff(member) || waitsForPrimary(member)) {
+            return null;
+        }
+        Group group = adopted;
+        Goal goal = Goals.of(group, last, heard(), history(), term, limits);
+        return group != null && logInDoubt() ? LogRecovery.restrict(goal, group, last, epochs) : goal;
     }
 
     /** See {@link Goals#again}. */

@@ -492,7 +492,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     /** Carries out a command that the decision thread doesn't judge: a DNS repair, or a change of masters. */
     private CompletableFuture<CommandResult> byThisMaster(Act act) {
         if (act instanceof Act.RepairDns repair) {
-            return CompletableFuture.completedFuture(node.repairNames(repair.group() == null ? "" : repair.group()));
+            return repairDns(repair);
         }
         Endpoint master;
         try {
@@ -507,6 +507,27 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return act instanceof Act.RemoveMaster
                 ? changes.remove(act.by(), act.reason(), master)
                 : changes.transfer(act.by(), act.reason(), master);
+    }
+
+    /** Overtakes newer epochs in the zone, one command at a time, and sends the names again. Fails if any command is rejected. */
+    private CompletableFuture<CommandResult> repairDns(Act.RepairDns repair) {
+        String group = repair.group() == null ? "" : repair.group();
+        List<String> rejections = new ArrayList<>();
+        CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
+        for (Command command : node.commandsToOvertakeDns(group, repair.by(), repair.reason())) {
+            done = done.thenCompose(previous -> node.loop().command(command)).thenAccept(judged -> {
+                if (judged.outcome().entry() == null) {
+                    rejections.add(judged.outcome().sentence());
+                }
+            });
+        }
+        CompletableFuture<CommandResult> answer = new CompletableFuture<>();
+        done.thenApply(nothing -> {
+                    CommandResult sent = node.repairNames(group);
+                    return rejections.isEmpty() ? sent : new CommandResult(false, String.join("; ", rejections), 0, 0);
+                })
+                .whenComplete((result, failure) -> finish(answer, result, failure));
+        return answer;
     }
 
     /** Hands an act's command on, unless the DNS stands against the names in it. */

@@ -10,8 +10,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -47,6 +49,7 @@ import org.haarbiter.master.codec.EndpointReportCodec;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.codec.TestimonyCodec;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.EndpointReport;
 import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
@@ -465,6 +468,26 @@ public final class MasterNode implements AutoCloseable {
 
     List<String> nameTemplates() {
         return wantedNames == null ? List.of() : List.of(wantedNames.writeName(), wantedNames.readName());
+    }
+
+    /** The commands that lift the log above what an earlier, lost log has published. An empty group name means all groups. */
+    List<Command> commandsToOvertakeDns(String group, String by, String reason) {
+        ClusterState state = loop.state();
+        List<Command> commands = new ArrayList<>();
+        SortedMap<String, Long> newer = publisher == null ? new TreeMap<>() : publisher.newerEpochs(group);
+        long endpointsEpoch = 0;
+        for (Map.Entry<String, Long> each : newer.entrySet()) {
+            if (state.group(each.getKey()) != null) {
+                commands.add(new Command.RaiseEpoch(each.getKey(), each.getValue(), by, reason));
+            } else if (!state.formerGroups().containsKey(each.getKey())) {
+                endpointsEpoch = Math.max(endpointsEpoch, each.getValue());
+            }
+        }
+        // A secondary's serial number is not known until it fails to follow, so the embedded server's is always raised.
+        if (endpointsEpoch > 0 || (ownDns != null && group.isEmpty())) {
+            commands.add(new Command.RaiseSerial(endpointsEpoch, by, reason));
+        }
+        return commands;
     }
 
     /** Sends the names to the DNS again. The result has a sentence about what is done. */

@@ -114,6 +114,9 @@ public final class NamePublisher implements AutoCloseable {
         List<Problem> warnings = List.of();
         boolean published;
 
+        /** The newer epoch for which the zone rejected the last update; 0 if it did not. */
+        long newerEpoch;
+
         @Nullable
         NamesStatus status;
 
@@ -227,6 +230,23 @@ public final class NamePublisher implements AutoCloseable {
             }
         }
         return sent;
+    }
+
+    /**
+     * The epochs for which the zone rejects updates because they are newer than the log's, by group.
+     *
+     * @param group empty for all
+     */
+    public SortedMap<String, Long> newerEpochs(String group) {
+        TreeMap<String, Long> newer = new TreeMap<>();
+        synchronized (works) {
+            for (Work work : works.values()) {
+                if (work.newerEpoch > work.wanted.epoch() && (group.isEmpty() || group.equals(work.group))) {
+                    newer.put(work.group, work.newerEpoch);
+                }
+            }
+        }
+        return newer;
     }
 
     /**
@@ -425,6 +445,9 @@ public final class NamePublisher implements AutoCloseable {
         for (int i = 0; i < outcomes.size(); i++) {
             Attempt attempt = batch.attempts().get(i);
             PublishOutcome outcome = outcomes.get(i);
+            synchronized (works) {
+                attempt.work().newerEpoch = outcome.newerEpoch();
+            }
             if (outcome.result() == PublishOutcome.Result.PUBLISHED) {
                 published(attempt);
             } else {

@@ -56,6 +56,8 @@ class AvailabilityTest {
                         new MemberEntries.GroupAdopted.Start("db-1", "i", 1, ""),
                         false,
                         new TreeMap<>(Map.of("db-1", member("db-1", "north"), "db-2", member("db-2", "south"))),
+                        0,
+                        0,
                         "x",
                         "x",
                         0)

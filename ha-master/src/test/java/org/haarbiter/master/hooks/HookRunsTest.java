@@ -72,6 +72,8 @@ class HookRunsTest {
                     new MemberEntries.GroupAdopted.Start("a", "1", 1, ""),
                     false,
                     members,
+                    0,
+                    0,
                     "rule ADOPT",
                     "they follow",
                     1));

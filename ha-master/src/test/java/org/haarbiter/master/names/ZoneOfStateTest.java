@@ -68,6 +68,8 @@ class ZoneOfStateTest {
                 new MemberEntries.GroupAdopted.Start("a", "boot/1", 1, HELD),
                 false,
                 members,
+                0,
+                0,
                 "rule ADOPT",
                 "they follow",
                 1));

@@ -7,6 +7,7 @@ import org.haarbiter.scenario.Line;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.ClusterNode;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Goal;
 import org.haarbiter.words.Guard;
@@ -29,7 +30,7 @@ final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
             "state, detail, restart, agent, site, address, writable, source, receiving, applying, probed, heard, lag, received, applied,"
-                    + " accepted, sealed, fenced, open, attached, hosts, required, waiting, complete, electable, priority, engine, listens, remembered, promised,"
+                    + " accepted, sealed, fenced, open, attached, hosts, required, waiting, complete, electable, priority, engine, listens, remembered, stored, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
 
@@ -75,6 +76,7 @@ final class Peer {
     private boolean listens;
     private List<String> list = List.of();
     private long remembered;
+    private EpochStamp stamp = EpochStamp.NONE;
     private boolean promised;
     private long askedMillis = -1;
     private boolean rebuilding;
@@ -217,6 +219,7 @@ final class Peer {
             case "complete" -> complete = line.yesOrNo(value, setting);
             case "listens" -> listens = line.yesOrNo(value, setting);
             case "remembered" -> remembered = line.number(value, "an epoch");
+            case "stored" -> stamp = line.yesOrNo(value, setting) ? stamp : EpochStamp.NONE;
             case "promised" -> promised = line.yesOrNo(value, setting);
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
             case "surplus" -> surplus = value.replace('_', ' ');
@@ -292,7 +295,7 @@ final class Peer {
 
     /** The leader has answered the last heartbeat; the agent looks at its server before the next one. */
     void answered(Goal goal) {
-        if (goal.term() < acceptedTerm || goal.epoch() < acceptedEpoch) {
+        if (!goal.supersedes(acceptedTerm, acceptedEpoch) || goal.epoch() < acceptedEpoch) {
             return;
         }
         if (goal.term() != acceptedTerm) {
@@ -300,6 +303,7 @@ final class Peer {
         }
         acceptedTerm = goal.term();
         acceptedEpoch = goal.epoch();
+        stamp = goal.stamp().isAfter(stamp) ? goal.stamp() : stamp;
         list = goal.peers().names();
         answered = sequence;
     }
@@ -367,7 +371,7 @@ final class Peer {
 
     private Peering peering() {
         return listens
-                ? new Peering(new Endpoint(member(), 7401), list, remembered, promised, askedMillis)
-                : Peering.NONE;
+                ? new Peering(new Endpoint(member(), 7401), list, remembered, promised, askedMillis, stamp)
+                : new Peering(null, List.of(), 0, false, -1, stamp);
     }
 }

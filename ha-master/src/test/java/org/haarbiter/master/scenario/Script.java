@@ -76,7 +76,7 @@ final class Script {
     private static final long WALL_AT_START = 1_000_000_000_000L;
     private static final String VERBS =
             "limits, leader, deposed, cut, steady, hear, send, arrive, obey, wait, frozen, commit, fail, replay, names,"
-                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, confirm, schedule, unschedule, hook, site, downtime, why, show, outage, restart, problems, dns";
+                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, confirm, schedule, unschedule, hook, site, downtime, why, show, outage, restart, backup, restore, repair, problems, dns";
 
     private static final MasterFacts FACTS = new MasterFacts(
             "test",
@@ -115,6 +115,7 @@ final class Script {
             10_000,
             Hooks.NONE);
     private ClusterState state = ClusterState.empty();
+    private ClusterState backup = ClusterState.empty();
     private long index;
     private long arrivals;
     private long nowMillis = 1_000_000;
@@ -234,6 +235,16 @@ final class Script {
             case "show" -> show(line);
             case "outage" -> outage(line);
             case "restart" -> restart(line);
+            case "backup" -> backup = state;
+            case "restore" -> restore(line);
+            case "repair" ->
+                judge(
+                        leading(line),
+                        new Command.RaiseEpoch(
+                                GROUP,
+                                line.number(line.argument(0, "epoch"), "the epoch in the DNS"),
+                                "ann",
+                                "after a restore"));
             case "problems" -> problems(line);
             case "dns" -> dns(line);
             default -> throw line.wrong("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
@@ -782,6 +793,17 @@ final class Script {
         Arbiter restarted = new Arbiter(limits, Masters.ALONE, nanos());
         restarted.applied(state, nanos());
         masters.put(name, restarted);
+    }
+
+    /** All masters start again with the state of the last {@code backup}, or empty if there was none. */
+    private void restore(Line line) {
+        line.atMost(0);
+        depose();
+        proposed = null;
+        state = backup;
+        saidGoals.clear();
+        masters.replaceAll((name, lost) -> new Arbiter(limits, Masters.ALONE, nanos()));
+        masters.values().forEach(master -> master.applied(state, nanos()));
     }
 
     private void say(Explanation one) {

@@ -84,6 +84,8 @@ abstract class TenGroups {
                 new MemberEntries.GroupAdopted.Start("a", instance, 1, ""),
                 false,
                 members,
+                0,
+                0,
                 "test",
                 "test",
                 0));

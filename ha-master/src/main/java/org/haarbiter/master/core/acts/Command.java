@@ -6,6 +6,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.hearing.View;
+import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.PlannedSwitch;
 import org.haarbiter.master.core.state.ClusterState;
@@ -16,6 +17,7 @@ import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
 import org.haarbiter.master.core.state.RecordsByHand;
 import org.haarbiter.master.core.state.TrafficClass;
@@ -49,7 +51,14 @@ public sealed interface Command {
         @Override
         default Outcome judge(View view) {
             Group group = view.group();
-            return group == null ? Outcome.refused("group '" + group() + "' isn't adopted") : judge(view, group);
+            if (group == null) {
+                return Outcome.refused("group '" + group() + "' isn't adopted");
+            }
+            // The command inside OnEpoch is checked in its turn.
+            return LogRecovery.outdated(view) && !(this instanceof OnEpoch)
+                    ? Outcome.refused("the agents of group '" + group()
+                            + "' know decisions that the masters' log lacks (hactl why " + group() + ")")
+                    : judge(view, group);
         }
     }
 
@@ -232,6 +241,34 @@ public sealed interface Command {
         @Override
         public Outcome judge(ClusterState state, long wallMillis) {
             return Commands.setRecords(state, this, wallMillis);
+        }
+    }
+
+    /**
+     * Continue with the same primary above the epoch of the group's DNS records, so that the zone accepts updates again.
+     *
+     * @param dnsEpoch the epoch that the zone holds
+     */
+    record RaiseEpoch(String group, long dnsEpoch, String by, String reason) implements OfGroup {
+        @Override
+        public Outcome judge(View view, Group group) {
+            return Commands.raiseEpoch(view, group, this);
+        }
+    }
+
+    /**
+     * Raise the zone's serial number and the epochs of groups of endpoints to the wall clock's seconds. That exceeds any log index, and
+     * what an earlier such command set.
+     *
+     * @param dnsEpoch the highest epoch that the zone holds for a group of endpoints; 0 if none is known
+     */
+    record RaiseSerial(long dnsEpoch, String by, String reason) implements OfState {
+        @Override
+        public Outcome judge(ClusterState state, long wallMillis) {
+            long minimum = Math.max(dnsEpoch + 1, wallMillis / 1_000);
+            return Outcome.accepted(
+                    new NameEntries.SerialRaised(minimum, by, reason, wallMillis),
+                    "the serial number is raised to at least " + minimum);
         }
     }
 

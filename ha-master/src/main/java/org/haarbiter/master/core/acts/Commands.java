@@ -6,6 +6,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import org.haarbiter.master.core.hearing.EpochReports;
 import org.haarbiter.master.core.hearing.Policies;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Outcome;
@@ -87,6 +88,28 @@ public final class Commands {
                                         + Objects.requireNonNull(present.get(records.key()))
                                                 .words()
                                 : "set: " + records.words());
+    }
+
+    static Outcome raiseEpoch(View view, Group group, Command.RaiseEpoch command) {
+        if (command.dnsEpoch() <= group.epoch() || command.dnsEpoch() > EpochReports.MAX_EPOCH) {
+            return Outcome.refused("the DNS holds epoch " + command.dnsEpoch() + " of group '" + group.name()
+                    + "' (must be " + (group.epoch() + 1) + " to " + EpochReports.MAX_EPOCH + " to be overtaken)");
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return PlannedSwitch.underWay(group);
+        }
+        return PlannedSwitch.primaryIsWell(view, group)
+                ? Outcome.accepted(
+                        new NameEntries.EpochRaised(
+                                group.name(),
+                                group.epoch(),
+                                command.dnsEpoch(),
+                                command.by(),
+                                command.reason(),
+                                view.wallMillis()),
+                        "group '" + group.name() + "' continues at epoch " + (command.dnsEpoch() + 1))
+                : Outcome.refused("the newer DNS records of group '" + group.name() + "' are kept, because "
+                        + group.primary() + " is not a healthy primary (hactl why " + group.name() + ")");
     }
 
     private static @Nullable String notAdopted(View view, Command command) {

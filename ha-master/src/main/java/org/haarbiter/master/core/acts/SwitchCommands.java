@@ -1,7 +1,9 @@
 package org.haarbiter.master.core.acts;
 
 import java.time.Instant;
+import java.util.Set;
 import java.util.stream.Collectors;
+import org.haarbiter.master.core.hearing.EpochReports;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Suitability;
@@ -9,6 +11,7 @@ import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Adoption;
 import org.haarbiter.master.core.rules.Choice;
 import org.haarbiter.master.core.rules.Goals;
+import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.PlannedSwitch;
 import org.haarbiter.master.core.rules.Readiness;
@@ -151,7 +154,7 @@ final class SwitchCommands {
             return Outcome.refused(String.valueOf(unable));
         }
         Group group = view.group();
-        if (group == null) {
+        if (group == null || LogRecovery.outdated(view)) {
             return adopt(view, command, target);
         }
         Member member = group.members().get(command.member());
@@ -160,7 +163,9 @@ final class SwitchCommands {
         }
         // A person supersedes every phase: a switch that gets nowhere must not keep its own way out shut.
         boolean stuck = !(group.phase() instanceof Phase.Steady);
-        if (command.member().equals(group.primary()) && !stuck) {
+        if (command.member().equals(group.primary())
+                && !stuck
+                && view.said().epochs().confirms(group)) {
             return Outcome.refused(command.member() + " is the primary of group '" + group.name() + "' already");
         }
         // Whether the one that wrote last holds everything is proved once it is cut off.
@@ -191,6 +196,24 @@ final class SwitchCommands {
         Verdict.Hold unsupported = Adoption.unsupportedMember(view);
         if (unsupported != null) {
             return Outcome.refused(unsupported.sentence());
+        }
+        String replaced = Adoption.replaced(view, target);
+        boolean stamped = EpochReports.newest(view.said().epochs().stamps()).epoch() > 0;
+        String otherWriter = stamped ? LogRecovery.otherWriter(view, target) : null;
+        if (otherWriter != null) {
+            return Outcome.refused(
+                    command.member() + " cannot be promoted now: " + otherWriter + " (retry in a few seconds)");
+        }
+        if (replaced != null && !command.acceptDataLoss()) {
+            return Outcome.refused(replaced + " (--accept-data-loss overrides)");
+        }
+        for (String member : view.group() == null
+                ? Set.<String>of()
+                : view.adopted().members().keySet()) {
+            if (view.heardOf(member) == null && !target.sighting().writable() && !command.acceptDataLoss()) {
+                return Outcome.refused(
+                        member + " has not reported, and may have newer data (--accept-data-loss overrides)");
+            }
         }
         Endpoint source = target.sighting().source();
         boolean sourceHeard = source == null
@@ -229,7 +252,9 @@ final class SwitchCommands {
                         + " lacks (--accept-data-loss overrides)");
             }
             if (!heard.sighting().member().equals(command.member())
-                    && heard.sighting().writable()) {
+                    && heard.sighting().writable()
+                    // A member that an outdated log has lost sight of was fenced when its lease expired.
+                    && (view.group() == null || view.fresh(member))) {
                 return Outcome.refused(heard.sighting().member() + " takes writes; make it read-only first");
             }
         }

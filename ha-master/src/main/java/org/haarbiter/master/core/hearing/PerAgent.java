@@ -72,6 +72,11 @@ public final class PerAgent<V> {
         }
     }
 
+    /** Visits the values in the order in which their agents first reported, without copying them. */
+    void forEach(Consumer<V> action) {
+        values.values().forEach(kept -> action.accept(kept.value));
+    }
+
     /** The values, in the order of the agents' names. */
     public List<V> values() {
         return new TreeMap<>(values).values().stream().map(kept -> kept.value).toList();

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.master.core.hearing.EpochReports;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.View;
@@ -20,11 +21,13 @@ import org.haarbiter.master.core.state.MemberEntries.GroupAdopted;
 import org.haarbiter.master.core.state.Orders;
 import org.haarbiter.master.core.state.Past;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Serving;
 import org.haarbiter.master.core.state.Standing;
 import org.haarbiter.master.core.state.Streak;
 import org.haarbiter.master.core.state.Switches;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Sighting;
@@ -87,7 +90,8 @@ public final class Adoption {
                         "not adopted: the agent of " + heard.sighting().member() + " obeys other masters, at epoch "
                                 + heard.sighting().acceptedEpoch()
                                 + " (a group that comes from another cluster must be moved: docs/clusters.md;"
-                                + " if those masters are gone for good, restart its agents)");
+                                + " if those masters are gone for good, restart its agents or name the primary)",
+                        namePrimary(view));
             }
         }
         String unexpected = unlikeExpected(view);
@@ -132,9 +136,13 @@ public final class Adoption {
                                             .map(h -> h.sighting().member())
                                             .toList())
                             + "), so it isn't clear which is the primary",
-                    Advice.adopts(view, "", "To name the primary"));
+                    namePrimary(view));
         }
         Heard head = heads.get(0);
+        String replaced = replaced(view, head);
+        if (replaced != null) {
+            return new Hold("not adopted: " + replaced, namePrimary(view));
+        }
         List<Problem> obstacles = head.sighting().fitness().obstacles();
         if (!obstacles.isEmpty()) {
             // Once adopted it would be fenced and opened by an agent that can't do either.
@@ -183,6 +191,28 @@ public final class Adoption {
                 "the others follow " + head.sighting().address());
     }
 
+    private static Advice namePrimary(View view) {
+        String primary = EpochReports.newest(view.said().epochs().stamps()).primary();
+        if (primary.isEmpty()) {
+            return Advice.adopts(view, "", "To name the primary");
+        }
+        return Advice.run("To name the primary once it is running", "promote " + view.name() + " " + primary);
+    }
+
+    /** Why a read-only member may lack writes: the agents know of another primary that the log does not. Null if they do not. */
+    public static @Nullable String replaced(View view, Heard member) {
+        Group group = view.group();
+        EpochReports epochs = view.said().epochs();
+        EpochStamp newest = EpochReports.newest(group == null ? epochs.stamps() : epochs.unknownTo(group));
+        FormerGroup former = view.around().former();
+        String name = member.sighting().member();
+        return member.sighting().writable()
+                        || newest.epoch() <= (former == null ? 0 : former.epoch())
+                        || newest.primary().equals(name)
+                ? null
+                : name + " may have outdated data, because the agents know " + LogRecovery.describe(newest);
+    }
+
     /**
      * Explains that adoption waits for agents that haven't reached their servers. A part of a group isn't enough: an unseen server may
      * be its primary.
@@ -222,7 +252,16 @@ public final class Adoption {
 
     public static Act adopt(View view, Heard head, boolean acceptDataLoss, String by, String evidence) {
         Sighting primary = head.sighting();
+        Group outdated = view.group();
+        Policy policy = outdated == null ? view.policyOnAdoption(primary.positionKind()) : outdated.policy();
         TreeMap<String, Member> members = new TreeMap<>();
+        if (outdated != null) {
+            // A member that does not report may have been left behind by a switch that the log lacks.
+            outdated.members()
+                    .forEach((name, m) -> members.put(
+                            name,
+                            new Member(name, m.site(), m.address(), m.serverId(), m.electable(), Standing.AWAY, null)));
+        }
         for (Heard heard : view.heard().values()) {
             Sighting s = heard.sighting();
             // Whoever follows the primary may have acknowledged, and counts even while it is down. Others join once
@@ -240,7 +279,7 @@ public final class Adoption {
                 view.name(),
                 primary.engine(),
                 primary.positionKind(),
-                view.policyOnAdoption(primary.positionKind()),
+                policy,
                 1,
                 new Group.Reign(primary.member(), primary.instance(), 0, "", new TreeSet<>()),
                 new Phase.Steady(),
@@ -258,10 +297,12 @@ public final class Adoption {
                         view.name(),
                         primary.engine(),
                         primary.positionKind(),
-                        view.policyOnAdoption(primary.positionKind()),
+                        policy,
                         new GroupAdopted.Start(primary.member(), primary.instance(), acknowledgers, primary.received()),
                         acceptDataLoss,
                         members,
+                        outdated == null ? 0 : outdated.epoch(),
+                        EpochReports.newest(view.said().epochs().stamps()).epoch(),
                         by,
                         evidence,
                         view.wallMillis()),

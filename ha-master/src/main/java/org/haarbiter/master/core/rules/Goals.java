@@ -51,7 +51,9 @@ public final class Goals {
             long term,
             Limits limits) {
         Goal wish = wish(group, heard, others, history, term, limits);
-        return group == null ? wish : wish.withOthers(toBeTried(group, heard, others, limits));
+        return group == null
+                ? wish
+                : wish.withOthers(toBeTried(group, heard, others, limits)).withStamp(group.stamp());
     }
 
     /**
@@ -368,7 +370,7 @@ public final class Goals {
         return new Goal(term, epoch, Role.OBSERVE, null, "", 0, 0, false, "", PeerList.NONE, reason);
     }
 
-    private static Goal fenced(long term, Group group, String reason) {
+    static Goal fenced(long term, Group group, String reason) {
         return new Goal(term, group.epoch(), Role.FENCED, null, "", 0, 0, false, "", PeerList.NONE, reason);
     }
 }

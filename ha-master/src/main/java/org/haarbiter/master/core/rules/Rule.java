@@ -13,6 +13,9 @@ public enum Rule {
     ADOPT(
             "A group is adopted once every expected member is heard of, one follows nobody, all others follow it, and nothing speaks against it.",
             Adoption::check),
+    LOG_OUTDATED(
+            "Nothing is decided while an agent knows a decision that the log lacks, or too few agents have reported to tell; the group is adopted again once its members prove which is the primary.",
+            LogRecovery::check),
     COMPLETE(
             "A switch is complete when the new primary says that it opened writes under the switch's epoch.",
             Promoted::complete),

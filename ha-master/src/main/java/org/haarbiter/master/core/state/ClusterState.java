@@ -23,7 +23,8 @@ import org.pcollections.TreePMap;
  * @param formerEndpoints the removed groups of endpoints that may still be in the DNS, by name, each with the log index of its
  *     removal
  * @param formerGroups the groups of databases that were adopted and are forgotten, by name; never a group that is adopted now
- * @param namesIndex the log index of the newest entry by which DNS names may have changed; 0 before the first
+ * @param namesIndex the log index of the newest entry by which DNS names may have changed; 0 before the first. It runs ahead
+ *     of the log once an operator has {@linkplain NameEntries.SerialRaised raised} it
  * @param recent the newest lines of the switch log, oldest first, at most {@link #RECENT_LIMIT}
  */
 public record ClusterState(
@@ -122,8 +123,8 @@ public record ClusterState(
     }
 
     ClusterState with(Group group, AuditEvent event) {
-        SortedMap<String, Group> changed = lasting(groups).plus(group.name(), group);
         Group before = groups.get(group.name());
+        SortedMap<String, Group> changed = lasting(groups).plus(group.name(), group.revisedSince(before, event));
         boolean sameNames = before != null && before.namedAs(group);
         return new ClusterState(
                 changed,
@@ -134,8 +135,22 @@ public record ClusterState(
                 endpoints,
                 formerEndpoints,
                 formerGroups,
-                sameNames ? namesIndex : event.index(),
+                sameNames ? namesIndex : nextNamesIndex(event),
                 appended(event));
+    }
+
+    private long nextNamesIndex(AuditEvent event) {
+        return Math.max(event.index(), namesIndex + 1);
+    }
+
+    /** The state in which the zone's serial number and the epochs of all groups of endpoints are at least this high. */
+    ClusterState withSerial(long minimum, AuditEvent event) {
+        long serial = Math.max(minimum, nextNamesIndex(event));
+        TreeMap<String, EndpointGroup> changed = new TreeMap<>(endpoints);
+        changed.replaceAll((name, group) -> group.named(serial));
+        TreeMap<String, Long> former = new TreeMap<>(formerEndpoints);
+        former.replaceAll((name, index) -> serial);
+        return withEndpoints(changed, former, serial, event);
     }
 
     ClusterState withServing(SortedMap<String, Group> newGroups, AuditEvent event) {
@@ -149,7 +164,7 @@ public record ClusterState(
                 endpoints,
                 formerEndpoints,
                 formerGroups,
-                event.index(),
+                nextNamesIndex(event),
                 appended(event));
     }
 
@@ -169,7 +184,7 @@ public record ClusterState(
                 endpoints,
                 formerEndpoints,
                 formerGroups,
-                event.index(),
+                nextNamesIndex(event),
                 appended(event));
     }
 
@@ -181,26 +196,26 @@ public record ClusterState(
         for (EndpointGroup group : changes) {
             EndpointGroup before = endpoints.get(group.name());
             boolean same = before != null && before.namedAs(group);
-            changed.put(group.name(), same ? group : group.named(event.index()));
+            changed.put(group.name(), same ? group : group.named(nextNamesIndex(event)));
             former.remove(group.name());
             sameNames &= same;
         }
-        return withEndpoints(changed, former, sameNames ? namesIndex : event.index(), event);
+        return withEndpoints(changed, former, sameNames ? namesIndex : nextNamesIndex(event), event);
     }
 
     ClusterState withoutEndpoints(String name, AuditEvent event) {
         TreeMap<String, EndpointGroup> left = new TreeMap<>(endpoints);
         left.remove(name);
         TreeMap<String, Long> former = new TreeMap<>(formerEndpoints);
-        former.put(name, event.index());
-        return withEndpoints(left, former, event.index(), event);
+        former.put(name, nextNamesIndex(event));
+        return withEndpoints(left, former, nextNamesIndex(event), event);
     }
 
     /** The state after these names of removed groups of endpoints have left the DNS. */
     ClusterState withoutFormerEndpoints(Iterable<String> names, AuditEvent event) {
         TreeMap<String, Long> former = new TreeMap<>(formerEndpoints);
         names.forEach(former::remove);
-        return withEndpoints(endpoints, former, event.index(), event);
+        return withEndpoints(endpoints, former, nextNamesIndex(event), event);
     }
 
     private ClusterState withEndpoints(
@@ -225,7 +240,8 @@ public record ClusterState(
                 group.name(),
                 new FormerGroup(
                         group.epoch() + 1, new TreeSet<>(group.names().classes().keySet()), false, ""));
-        return withFormerGroups(left, former, Evacuation.without(sites, group.name()), event.index(), appended(event));
+        return withFormerGroups(
+                left, former, Evacuation.without(sites, group.name()), nextNamesIndex(event), appended(event));
     }
 
     /** The state in which another cluster keeps the group, or none does where empty. The group's names stay in the DNS as they are. */
@@ -237,7 +253,7 @@ public record ClusterState(
                 lasting(groups).minus(name),
                 lasting(formerGroups).plus(name, former),
                 Evacuation.without(sites, name),
-                event.index(),
+                nextNamesIndex(event),
                 appended(event));
     }
 
@@ -252,7 +268,7 @@ public record ClusterState(
         TreeMap<String, FormerGroup> former = new TreeMap<>(formerGroups);
         names.forEach(name -> former.computeIfPresent(
                 name, (n, was) -> new FormerGroup(was.epoch(), new TreeSet<>(), true, was.keptBy())));
-        return withFormerGroups(groups, former, sites, event.index(), appended(event));
+        return withFormerGroups(groups, former, sites, nextNamesIndex(event), appended(event));
     }
 
     private ClusterState withFormerGroups(

@@ -8,6 +8,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
@@ -231,7 +232,7 @@ public record Group(
 
     /** The epoch that the group's names belong to. Until a candidate is chosen, the names lead where they led before the switch. */
     public long namesEpoch() {
-        return phase instanceof Phase.Sealing || phase instanceof Phase.Draining ? epoch - 1 : epoch;
+        return choosing() ? epoch - 1 : epoch;
     }
 
     /** True if both groups agree in everything that their DNS names follow from. */
@@ -292,6 +293,33 @@ public record Group(
     /** The epoch of the current or last switch. For a switch that is being prepared, the epoch that it will have. */
     public long nextEpoch() {
         return phase instanceof Phase.Preparing || phase instanceof Phase.Drilling ? epoch + 1 : epoch;
+    }
+
+    /** The stamp of the newest decision, which every goal carries. */
+    public EpochStamp stamp() {
+        Revisions revisions = history.past().revisions();
+        return new EpochStamp(epoch, revisions.newest(), revisions.newestToken(), choosing() ? "" : reign.primary());
+    }
+
+    /** True if this log issued the stamp, or adopted the group after it. False means that an agent with the stamp knows more than the log. */
+    public boolean knows(EpochStamp stamp) {
+        return stamp.epoch() < history.past().firstEpoch()
+                || (stamp.epoch() <= epoch && history.past().revisions().includes(stamp));
+    }
+
+    private boolean choosing() {
+        return phase instanceof Phase.Sealing || phase instanceof Phase.Draining;
+    }
+
+    /** This group with a new revision, if the event has changed anything that a failover relies on. */
+    Group revisedSince(@Nullable Group before, AuditEvent event) {
+        boolean same = before != null
+                && epoch == before.epoch
+                && choosing() == before.choosing()
+                && durability() == before.durability()
+                && reign.equals(before.reign)
+                && members.equals(before.members);
+        return same ? this : with(draft -> draft.past = history.past().revisedBy(event));
     }
 
     Group withEpoch(long newEpoch, Phase newPhase) {

@@ -52,7 +52,10 @@ public final class Invariants {
         boolean moved =
                 !is.primary().equals(was.primary()) || !is.primaryInstance().equals(was.primaryInstance());
         boolean choosing = was.phase() instanceof Phase.Sealing || was.phase() instanceof Phase.Draining;
-        if (moved && (is.epoch() != was.epoch() || !choosing || !(is.phase() instanceof Phase.Promoting))) {
+        boolean recovered = entry instanceof MemberEntries.GroupAdopted && is.epoch() > was.epoch();
+        if (moved
+                && !recovered
+                && (is.epoch() != was.epoch() || !choosing || !(is.phase() instanceof Phase.Promoting))) {
             return name + ": the primary went from " + was.primary() + " to " + is.primary()
                     + " although nobody was being chosen";
         }

@@ -28,6 +28,8 @@ public final class MemberEntries {
      *
      * @param start the primary as it was found
      * @param acceptDataLoss whether an operator accepts that data on other members may be lost
+     * @param replacedEpoch the epoch of the log's outdated record of the group, which this adoption replaces; 0 if the log has none
+     * @param reportedEpoch the highest epoch that an agent reported; the group continues above it
      */
     @Entry.Kind("group-adopted")
     public record GroupAdopted(
@@ -38,6 +40,8 @@ public final class MemberEntries {
             Start start,
             boolean acceptDataLoss,
             SortedMap<String, Member> members,
+            long replacedEpoch,
+            long reportedEpoch,
             String by,
             String evidence,
             long wallMillis)
@@ -57,16 +61,29 @@ public final class MemberEntries {
          */
         public record Start(String primary, String instance, int acknowledgers, String floor) {}
 
+        /** The operators' orders that outlast a recovery. A scheduled switchover may have been carried out already. */
+        private Group.Maintenance keptOrders(Group.Maintenance before) {
+            TreeMap<String, Pause> downtimes = new TreeMap<>(before.downtimes());
+            downtimes.remove(start.primary());
+            return new Group.Maintenance(
+                    before.pause(),
+                    downtimes,
+                    before.orders().withFenced(start.primary(), null).withSwitchover(null));
+        }
+
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            if (state.group(group) != null) {
+            Group outdated = state.group(group);
+            if ((outdated == null ? 0 : outdated.epoch()) != replacedEpoch) {
                 return state;
             }
             // Agents and DNS servers may know the epochs of a group of this name that was forgotten, and obey no older
             // one.
             FormerGroup former = state.formerGroups().get(group);
-            long epoch = former == null ? 1 : former.epoch() + 1;
-            TreeMap<String, TrafficClass> classes = new TreeMap<>();
+            long epoch = Math.max(reportedEpoch, former == null ? replacedEpoch : former.epoch()) + 1;
+            TreeMap<String, TrafficClass> classes = outdated == null
+                    ? new TreeMap<>()
+                    : new TreeMap<>(outdated.names().classes());
             if (former != null) {
                 former.classes().forEach(name -> classes.put(name, TrafficClass.REMOVED));
             }
@@ -80,12 +97,17 @@ public final class MemberEntries {
                             start.primary(), start.instance(), start.acknowledgers(), start.floor(), new TreeSet<>()),
                     new Phase.Promoting(""),
                     members,
-                    new Group.Maintenance(null, new TreeMap<>(), Orders.NONE),
+                    outdated == null
+                            ? new Group.Maintenance(null, new TreeMap<>(), Orders.NONE)
+                            : keptOrders(outdated.maintenance()),
                     new Group.History(
                             Streak.NONE,
                             Lineage.adopted(members, start.primary()),
-                            new Past(epoch, new TreeSet<>(), false)),
-                    new Group.Names(classes, Serving.ofAll(new TreeSet<>(members.keySet())), 0),
+                            new Past(epoch, new TreeSet<>(), false, Revisions.NONE)),
+                    new Group.Names(
+                            classes,
+                            Serving.ofAll(new TreeSet<>(members.keySet())),
+                            outdated == null ? 0 : outdated.names().publishedEpoch()),
                     Switches.NONE);
             return state.withAdopted(
                     adopted,
@@ -96,6 +118,7 @@ public final class MemberEntries {
                             SwitchStep.GROUP_ADOPTED.word(),
                             by,
                             "adopted with primary " + start.primary() + " and " + (members.size() - 1) + " replicas"
+                                    + (outdated == null ? "" : ", replacing the log's outdated epoch " + replacedEpoch)
                                     + (acceptDataLoss ? "; data loss accepted by a person" : ""),
                             details(
                                     "evidence",

@@ -48,6 +48,54 @@ public final class NameEntries {
     }
 
     /**
+     * An operator has raised the group's epoch above that of its DNS records, which a lost log wrote. The primary stays writable.
+     *
+     * @param dnsEpoch the epoch that the zone holds
+     */
+    @Entry.Kind("epoch-raised")
+    public record EpochRaised(String group, long epoch, long dnsEpoch, String by, String reason, long wallMillis)
+            implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group present = Entries.steady(state, group, epoch);
+            if (present == null || dnsEpoch <= epoch) {
+                return state;
+            }
+            return state.with(
+                    present.withEpoch(dnsEpoch + 1, new Phase.Promoting("")),
+                    event(
+                            index,
+                            this,
+                            dnsEpoch + 1,
+                            "epoch-raised",
+                            by,
+                            "the DNS holds epoch " + dnsEpoch + ": " + reason,
+                            new TreeMap<>()));
+        }
+    }
+
+    /**
+     * An operator has raised the numbers that derive from the log index above those that a lost log published: the serial number of the
+     * embedded DNS server's zone, and the epochs of groups of endpoints.
+     */
+    @Entry.Kind("serial-raised")
+    public record SerialRaised(long minimum, String by, String reason, long wallMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            return state.withSerial(
+                    minimum,
+                    event(
+                            index,
+                            this,
+                            0,
+                            "serial-raised",
+                            by,
+                            "to at least " + minimum + ": " + reason,
+                            new TreeMap<>()));
+        }
+    }
+
+    /**
      * An operator has set where a traffic class of the group's clients is sent, or has removed the class.
      *
      * @param name the name of the class, which is also its name in the DNS

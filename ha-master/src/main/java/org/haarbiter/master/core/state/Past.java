@@ -11,10 +11,11 @@ import java.util.TreeSet;
  * @param removed the removed members. A member that comes back is fenced and sealed before it joins, as if it had been away
  * @param permitted true if some member has taken writes under a lease since the adoption. Before that the primary may take
  *     writes without a lease, and goes on when it isn't heard
+ * @param revisions the newest decisions about the group
  */
-public record Past(long firstEpoch, SortedSet<String> removed, boolean permitted) {
+public record Past(long firstEpoch, SortedSet<String> removed, boolean permitted, Revisions revisions) {
     /** The past of a group from which no member was removed. */
-    public static final Past NONE = new Past(1, new TreeSet<>(), true);
+    public static final Past NONE = new Past(1, new TreeSet<>(), true, Revisions.NONE);
 
     /** Copies the names. */
     public Past {
@@ -28,10 +29,14 @@ public record Past(long firstEpoch, SortedSet<String> removed, boolean permitted
         } else {
             changed.remove(member);
         }
-        return new Past(firstEpoch, changed, permitted);
+        return new Past(firstEpoch, changed, permitted, revisions);
     }
 
     Past withPermission() {
-        return new Past(firstEpoch, removed, true);
+        return new Past(firstEpoch, removed, true, revisions);
+    }
+
+    Past revisedBy(AuditEvent event) {
+        return new Past(firstEpoch, removed, permitted, revisions.next(event));
     }
 }

@@ -1,0 +1,45 @@
+package org.haarbiter.master.core.state;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.words.EpochStamp;
+
+/**
+ * The tokens of the newest decisions about a group, by which a leader recognizes the {@link EpochStamp}s that its own log issued.
+ * Immutable.
+ *
+ * @param newest the number of the newest decision; 0 before the first
+ * @param tokens the tokens of at most {@value #KEPT} decisions, the newest last
+ */
+public record Revisions(long newest, List<Long> tokens) {
+    /** No decision yet. */
+    public static final Revisions NONE = new Revisions(0, List.of());
+
+    /** A failover and the return of the old primary take about five decisions. */
+    private static final int KEPT = 64;
+
+    /** Copies the tokens. */
+    public Revisions {
+        tokens = List.copyOf(tokens);
+    }
+
+    /**
+     * Adds a decision. Its token combines the entry's index with the leader's wall clock, which serves as a nonce and is never ordered:
+     * two logs share a token only if both wrote the same index in the same millisecond.
+     */
+    Revisions next(AuditEvent event) {
+        List<Long> kept = new ArrayList<>(tokens.subList(tokens.size() < KEPT ? 0 : 1, tokens.size()));
+        kept.add((event.index() << 44) ^ event.wallMillis());
+        return new Revisions(newest + 1, kept);
+    }
+
+    long newestToken() {
+        return tokens.isEmpty() ? 0 : tokens.get(tokens.size() - 1);
+    }
+
+    /** True if the stamp is of one of these decisions, or too old to tell. */
+    boolean includes(EpochStamp stamp) {
+        long age = newest - stamp.revision();
+        return age >= 0 && (age >= tokens.size() || tokens.get(tokens.size() - 1 - (int) age) == stamp.token());
+    }
+}
