@@ -130,8 +130,8 @@ final class GroupReading {
                 }
             }
         }
-        // The state is decided before the pause and the cooldown are added: they delay a failover of a group that is
-        // healthy.
+        // The state is decided before the remaining problems are added: they concern the next failover of a group that
+        // is healthy.
         this.state = state(problems.stream().anyMatch(problem -> problem.severity() != Severity.INFO));
         Pause pause = pause();
         if (pause != null) {
@@ -140,6 +140,9 @@ final class GroupReading {
         Problem cooldown = group == null ? null : Readiness.cooldown(view);
         if (cooldown != null) {
             problems.add(cooldown);
+        }
+        if (group != null && readiness != null && readiness.obstacles().isEmpty()) {
+            findBlockedWritesAfterFailover(group);
         }
         problems.replaceAll(problem -> problem.subject().isEmpty() ? problem.about(name) : problem);
         problems.sort(Problem.WORST_FIRST);
@@ -507,9 +510,6 @@ final class GroupReading {
             return;
         }
         problems.addAll(readiness.obstacles());
-        if (readiness.obstacles().isEmpty()) {
-            findBlockedWritesAfterFailover(adopted);
-        }
         if (!readiness.candidates().isEmpty()) {
             return;
         }
@@ -539,6 +539,7 @@ final class GroupReading {
         if (!adopted.losslessByAcknowledgements()
                 || adopted.policy().onNoAcknowledger() != OnNoAcknowledger.WAIT
                 || replicas.size() != 1
+                || !(adopted.phase() instanceof Phase.Steady)
                 || !primaryIsOpen()) {
             return;
         }
