@@ -25,6 +25,7 @@ import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.ReplicaConnections;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
@@ -171,7 +172,7 @@ public final class LinkReader {
                         (int) orUnknown("sighting.acknowledgers", message.getAcknowledgers()),
                         (int) positive("sighting.acknowledgers_required", message.getAcknowledgersRequired()),
                         orUnknown("sighting.waiting_millis", message.getWaitingMillis()),
-                        sentences("sighting.replica_hosts", message.getReplicaHostsList())),
+                        message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
                 new Sighting.Contents(
                         message.getHistoryComplete(),
                         message.getRebuilding(),
@@ -511,6 +512,21 @@ public final class LinkReader {
         }
         // Servers write positions in several lines.
         return limit == WireLimits.POSITION ? text : Printable.of(text);
+    }
+
+    private static ReplicaConnections replicas(ReplicaConnectionsMessage message) throws WireException {
+        String field = "sighting.replicas";
+        if (message.getConnectionsCount() > ReplicaConnections.MAX) {
+            throw new WireException(
+                    field, message.getConnectionsCount() + " connections", "at most " + ReplicaConnections.MAX);
+        }
+        List<ReplicaConnections.Connection> connections = new ArrayList<>();
+        for (NamedTextMessage connection : message.getConnectionsList()) {
+            connections.add(new ReplicaConnections.Connection(
+                    bounded(field, connection.getName(), WireLimits.NAME),
+                    bounded(field, connection.getText(), WireLimits.NAME)));
+        }
+        return ReplicaConnections.of((int) positive(field + ".acknowledging", message.getAcknowledging()), connections);
     }
 
     private static List<String> sentences(String field, List<String> texts) throws WireException {

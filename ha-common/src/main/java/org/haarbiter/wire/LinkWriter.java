@@ -18,6 +18,7 @@ import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
 import org.haarbiter.words.Problem;
+import org.haarbiter.words.ReplicaConnections;
 import org.haarbiter.words.Role;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Setup;
@@ -208,7 +209,6 @@ public final class LinkWriter {
                 .setOpenEpoch(sighting.openEpoch())
                 .setAcknowledgers(sighting.acknowledgers())
                 .setAcknowledgersRequired(sighting.acknowledgersRequired())
-                .addAllReplicaHosts(sighting.acknowledgements().replicaHosts())
                 .setWaitingMillis(sighting.waitingMillis())
                 .setHistoryComplete(sighting.historyComplete())
                 .setPriority(sighting.priority())
@@ -217,6 +217,9 @@ public final class LinkWriter {
                 .setSurplus(cut(sighting.surplus()))
                 .setGuard(message(sighting.guard()))
                 .setFitness(message(sighting.fitness()));
+        if (sighting.acknowledgements().replicas().known()) {
+            message.setReplicas(message(sighting.acknowledgements().replicas()));
+        }
         Endpoint source = sighting.source();
         if (source != null) {
             message.setSource(message(source));
@@ -251,6 +254,18 @@ public final class LinkWriter {
         SetupMessage.Builder message = SetupMessage.newBuilder().setKind(setup.kind());
         setup.accounts().forEach((name, digest) -> message.addAccounts(named(cut(name), digest)));
         setup.settings().forEach((name, value) -> message.addSettings(named(name, cut(value))));
+        return message.build();
+    }
+
+    /** The clients choose these texts, so they are cut to what the reader accepts. */
+    private static ReplicaConnectionsMessage message(ReplicaConnections replicas) {
+        ReplicaConnectionsMessage.Builder message =
+                ReplicaConnectionsMessage.newBuilder().setAcknowledging(replicas.acknowledging());
+        for (ReplicaConnections.Connection connection : replicas.connections()) {
+            message.addConnections(named(
+                    Printable.cut(connection.serverId(), WireLimits.NAME),
+                    Printable.cut(connection.address(), WireLimits.NAME)));
+        }
         return message.build();
     }
 

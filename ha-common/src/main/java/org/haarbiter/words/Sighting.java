@@ -198,7 +198,7 @@ public record Sighting(
                 && Objects.equals(epochs, other.epochs)
                 && acknowledgers() == other.acknowledgers()
                 && acknowledgersRequired() == other.acknowledgersRequired()
-                && acknowledgements.replicaHosts().equals(other.acknowledgements.replicaHosts())
+                && acknowledgements.replicas().equals(other.acknowledgements.replicas())
                 && Objects.equals(contents, other.contents)
                 && priority == other.priority
                 && peering.sameButForFigures(other.peering)
@@ -225,10 +225,7 @@ public record Sighting(
                 waitingMillis == waitingMillis()
                         ? acknowledgements
                         : new Acknowledgements(
-                                acknowledgers(),
-                                acknowledgersRequired(),
-                                waitingMillis,
-                                acknowledgements.replicaHosts()),
+                                acknowledgers(), acknowledgersRequired(), waitingMillis, acknowledgements.replicas()),
                 contents,
                 priority,
                 peering.asked(askedMillis),

@@ -19,6 +19,7 @@ import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.ReplicaConnections;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
@@ -64,7 +65,15 @@ class LinkCodecTest {
                 new ServerStatus(ServerState.HUNG, tooLong, "", "", "", false),
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new Sighting.Epochs(0, 0, 0, 0, 0),
-                new Acknowledgements(-1, 0, -1, List.of("10.0.0.9", "db2")),
+                new Acknowledgements(
+                        -1,
+                        0,
+                        -1,
+                        ReplicaConnections.of(
+                                1,
+                                List.of(
+                                        new ReplicaConnections.Connection("", "10.0.0.9"),
+                                        new ReplicaConnections.Connection("2", "db2:3306")))),
                 new Sighting.Contents(false, false, ""),
                 0,
                 Peering.NONE,

@@ -517,6 +517,7 @@ final class SimMaster extends SimProcess {
         if (entry instanceof SwitchEntries.SwitchStarted started && started.trigger() == Trigger.PRIMARY_SILENT) {
             world.truth.believesSilence(this, started.group());
         }
+        world.truth.proposed(this, entry);
         answering.proposed(entry.group());
         log.add(new Item(term, entry));
         replicate();

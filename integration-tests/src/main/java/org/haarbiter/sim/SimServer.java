@@ -15,9 +15,11 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.words.Acknowledgements;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
+import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.ReplicaConnections;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
@@ -154,6 +156,11 @@ final class SimServer extends SimProcess {
 
     /** The transactions that were written on this server while it was a replica. No client of the group was promised them. */
     private final BitSet own = new BitSet();
+
+    private OutsiderFaults.@Nullable Outsider outsider;
+
+    /** The length of the log that {@link #outsider} has acknowledged. */
+    private int outsiderAcknowledged;
 
     private @Nullable Observation lastRunning;
 
@@ -739,15 +746,18 @@ final class SimServer extends SimProcess {
                     .map(d -> d.replica)
                     .distinct()
                     .count();
-            if (acknowledgements < required) {
+            boolean byMembers = acknowledgements >= required;
+            if (!byMembers && acknowledgements + (first.index() < outsiderAcknowledged ? 1 : 0) < required) {
                 return;
             }
             waiting.remove();
             committedAt = timeline.now();
             visible[number].set(sequence(first.transaction()));
             applied[number].set(sequence(first.transaction()));
-            if (clientsThere) {
+            if (clientsThere && byMembers) {
                 group.world.truth.acknowledged(this, first.transaction());
+            } else if (clientsThere) {
+                group.world.truth.acknowledgedByOutsider(this, first.transaction());
             }
         }
     }
@@ -774,7 +784,63 @@ final class SimServer extends SimProcess {
         clientsThere = true;
         waiting.add(new Waiting(transaction, log.size() - 1, timeline.now()));
         dumps.forEach(this::push);
+        feedOutsider();
         commitWhatIsAcknowledged();
+    }
+
+    /** Connects a client that is no member, unless one is connected. It stays until it is disconnected or the replicas are cut off. */
+    void connectOutsider(OutsiderFaults.Outsider client) {
+        if (answers() && !offline && outsider == null) {
+            outsider = client;
+            feedOutsider();
+        }
+    }
+
+    void disconnectOutsider() {
+        outsider = null;
+        outsiderAcknowledged = 0;
+    }
+
+    private boolean outsiderAcknowledges() {
+        return outsider != null && outsider.semiSync();
+    }
+
+    private void feedOutsider() {
+        OutsiderFaults.Outsider client = outsider;
+        int length = log.size();
+        if (outsiderAcknowledges()) {
+            after(OutsiderFaults.ACK_DELAY_NANOS, () -> {
+                if (client != null && client.equals(outsider)) {
+                    outsiderAcknowledged = Math.max(outsiderAcknowledged, length);
+                    commitWhatIsAcknowledged();
+                }
+            });
+        }
+    }
+
+    /** The connections as the agent reads them. Only in seeds with {@link OutsiderFaults}; the others cover the fallback to counts. */
+    private ReplicaConnections replicaConnections() {
+        if (!group.world.identifiesReplicas || redis()) {
+            return ReplicaConnections.UNKNOWN;
+        }
+        List<ReplicaConnections.Connection> connections = new ArrayList<>();
+        for (Dump next : dumps) {
+            // MariaDB lists the asynchronous connections too. A member's is one only until its agent has corrected
+            // that.
+            if (!next.down.broken && next.acknowledges) {
+                connections.add(new ReplicaConnections.Connection(next.replica.uuid, next.replica.name));
+            }
+        }
+        if (outsider != null && (outsider.semiSync() || !mysql())) {
+            connections.add(outsider.connection());
+        }
+        return ReplicaConnections.of(attached(), connections);
+    }
+
+    /** True if a position that this server has reported includes a transaction that it wrote. */
+    boolean includes(Position position, long transaction) {
+        return position.covers(group.kind.parse(
+                mysql() ? uuid + ":" + sequence(transaction) : "0-" + number + "-" + sequence(transaction)));
     }
 
     /** Takes a write and acknowledges it at once, if the required number of replicas is attached. */
@@ -792,8 +858,9 @@ final class SimServer extends SimProcess {
 
     private int attached() {
         return (int) dumps.stream()
-                .filter(d -> !d.down.broken && !d.copying && (d.acknowledges || redis()))
-                .count();
+                        .filter(d -> !d.down.broken && !d.copying && (d.acknowledges || redis()))
+                        .count()
+                + (outsiderAcknowledges() ? 1 : 0);
     }
 
     private void cutClients() {
@@ -923,6 +990,7 @@ final class SimServer extends SimProcess {
             next.replica.sourceGone(next, this);
         }
         dumps.clear();
+        disconnectOutsider();
     }
 
     void settle(Done done) {
@@ -1102,7 +1170,8 @@ final class SimServer extends SimProcess {
                                                 - Math.max(
                                                         committedAt,
                                                         waiting.getFirst().since()))
-                                        / 1_000_000),
+                                        / 1_000_000,
+                        replicaConnections()),
                 acknowledges,
                 List.of(),
                 rebuilding,

@@ -40,6 +40,11 @@ public final class Simulation {
 
     static final int MASTER_RESTORE_STEP = 10;
 
+    /** Seeds that end in this digit also connect replicas without an agent. */
+    static final int OUTSIDER_FAULTS_FIRST_SEED = 5;
+
+    static final int OUTSIDER_FAULTS_STEP = 10;
+
     private static final long SECOND = 1_000_000_000L;
     private static final long PATIENCE = 8 * SECOND;
 
@@ -105,7 +110,8 @@ public final class Simulation {
                     chance,
                     fleet > 0,
                     seed % ISOLATION_STEP == ISOLATION_FIRST_SEED,
-                    seed % RESTORE_FAULTS_STEP == RESTORE_FAULTS_FIRST_SEED);
+                    seed % RESTORE_FAULTS_STEP == RESTORE_FAULTS_FIRST_SEED,
+                    seed % OUTSIDER_FAULTS_STEP == OUTSIDER_FAULTS_FIRST_SEED);
         } catch (Truth.Violation e) {
             invariant = e.invariant;
             sentence = String.valueOf(e.getMessage());
@@ -159,7 +165,7 @@ public final class Simulation {
     }
 
     private static void play(
-            boolean masterRestores, World world, Chance chance, boolean storm, boolean isolation, boolean restores) {
+            boolean masterRestores, World world, Chance chance, boolean storm, boolean isolation, boolean restores, boolean outsiders) {
         Faults faults = new Faults(world, chance.split("faults"));
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
@@ -175,6 +181,9 @@ public final class Simulation {
         }
         if (masterRestores) {
             new MasterRestoreFaults(world, faults, chance.split("master-restore-faults")).start();
+        }
+        if (outsiders) {
+            new OutsiderFaults(world, faults, chance.split("outsider-faults")).start();
         }
         if (storm) {
             faults.storm(safety);

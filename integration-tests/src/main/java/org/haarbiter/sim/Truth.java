@@ -2,6 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -73,6 +74,15 @@ final class Truth {
 
         /** The commits that somebody kept from waiting while the log said that they needn't wait, by server. */
         final TreeMap<String, List<Long>> hurried = new TreeMap<>();
+
+        /**
+         * The current primary's writes that needed the ack of a client outside the group. They become {@link #acknowledged} once the
+         * arbiter is bound to know of that client.
+         */
+        final List<Long> byOutsider = new ArrayList<>();
+
+        /** The primary's report on which the leader based each proposal, in seeds with {@link OutsiderFaults}. */
+        final IdentityHashMap<Entry, Heard> reports = new IdentityHashMap<>();
 
         boolean lossAccepted;
         long lossEpoch;
@@ -177,6 +187,9 @@ final class Truth {
             about.accepts(is.epoch());
             world.count("data-loss-accepted");
         }
+        if (was != null) {
+            protectOutsidersWrites(about, entry, was);
+        }
         if (entry instanceof PromiseEntries.AcknowledgersChanged
                 && was != null
                 && is.acknowledgers() > was.acknowledgers()) {
@@ -215,7 +228,61 @@ final class Truth {
         }
         if (entry instanceof PromiseEntries.PolicyChanged) {
             about.acknowledged.clear();
+            about.byOutsider.clear();
             about.recent.clear();
+        }
+    }
+
+    /** Records what the leader knew of the primary when it proposed an entry. */
+    void proposed(SimMaster leader, Entry entry) {
+        Group group = world.identifiesReplicas ? leader.arbiter().state().group(entry.group()) : null;
+        Heard primary =
+                group == null ? null : leader.arbiter().heardOf(group.name()).get(group.primary());
+        if (group != null && primary != null && primary.sighting().instance().equals(group.primaryInstance())) {
+            known(group.name()).reports.put(entry, primary);
+        }
+    }
+
+    /** Records a write that would still be waiting without the ack of a client outside the group. */
+    void acknowledgedByOutsider(SimServer server, long transaction) {
+        world.count("acknowledged-by-outsider");
+        Group committed = newest().group(server.group.name);
+        if (committed != null
+                && committed.primary().equals(server.name)
+                && server.group.lossless()
+                && !server.meddled) {
+            known(server.group.name).byOutsider.add(transaction);
+        }
+    }
+
+    /**
+     * Applies the guarantee for writes that an outsider acknowledged. They must survive a switch if the log or the deciding leader's
+     * latest report shows the outsider, and any later switch once the log says that the replicas have caught up with them. Only the writes
+     * of an outsider that no leader has noticed may be lost.
+     */
+    private void protectOutsidersWrites(Known about, Entry entry, Group was) {
+        Heard report = about.reports.remove(entry);
+        if (entry instanceof SwitchEntries.CandidateChosen) {
+            boolean noticed = !was.reign().unmanagedAcks().isEmpty()
+                    || (report != null && OutsiderFaults.showsSemiSyncOutsider(report.sighting()));
+            if (noticed && !about.byOutsider.isEmpty()) {
+                world.count("switch-after-outsider-acks");
+                about.acknowledged.addAll(about.byOutsider);
+            }
+            about.byOutsider.clear();
+        } else if (entry instanceof PromiseEntries.UnmanagedAcksChanged changed
+                && changed.clients().isEmpty()
+                && report != null) {
+            SimServer primary = world.groups.stream()
+                    .filter(group -> group.name.equals(was.name()))
+                    .findFirst()
+                    .orElseThrow()
+                    .server(was.primary());
+            List<Long> reported = about.byOutsider.stream()
+                    .filter(transaction -> primary.includes(report.received(), transaction))
+                    .toList();
+            about.acknowledged.addAll(reported);
+            about.byOutsider.removeAll(reported);
         }
     }
 
@@ -574,6 +641,9 @@ final class Truth {
         }
         if (!(group.phase() instanceof Phase.Steady)) {
             return "phase " + group.phase();
+        }
+        if (!group.reign().unmanagedAcks().isEmpty()) {
+            return "no failover is possible since " + group.reign().unmanagedAcks() + " acknowledged";
         }
         Known about = known(simGroup.name);
         SimServer writer = about.acknowledgedBy;

@@ -69,6 +69,9 @@ final class World {
     /** Whether agents report a source that they cannot connect to. */
     boolean checksConnectivity;
 
+    /** Whether agents report the connections that acknowledge, and not only their number. */
+    boolean identifiesReplicas;
+
     final TreeMap<String, String> sites = new TreeMap<>();
     private final Chance recovery;
     long writes;
@@ -311,6 +314,9 @@ final class World {
         }
         if (entry instanceof MemberEntries.MemberAway e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.member();
+        }
+        if (entry instanceof PromiseEntries.UnmanagedAcksChanged e) {
+            return kind + " " + e.group() + " epoch " + e.epoch() + ": " + e.evidence();
         }
         if (entry instanceof PromiseEntries.AcknowledgersChanged e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.acknowledgers();

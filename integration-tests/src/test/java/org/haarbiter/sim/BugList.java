@@ -45,6 +45,18 @@ final class BugList {
                 null);
     }
 
+    /** A mutant of the rule for unmanaged acks that must lose a write in a seed with {@link OutsiderFaults}. */
+    private static Bug outsiderBug(String story, String right, String wrong) {
+        return new Bug(
+                story,
+                master("rules/UnmanagedAcksRule"),
+                List.of(right, wrong),
+                Simulation.OUTSIDER_FAULTS_FIRST_SEED,
+                Simulation.OUTSIDER_FAULTS_STEP,
+                2_000,
+                LOST_WRITE);
+    }
+
     static final List<Bug> USUAL = List.of(
             restoreBug(
                     "restored masters ignore an agent that knows more than the log",
@@ -61,6 +73,18 @@ final class BugList {
                     master("state/MemberEntries"),
                     "Math.max(reportedEpoch, former",
                     "Math.max(0, former"),
+            outsiderBug(
+                    "a semi-sync outsider is noticed only if the primary has more clients than the group has replicas",
+                    "if (count <= 0) {",
+                    "if (replicas.acknowledging() <= group.followers().size()) {"),
+            outsiderBug(
+                    "the lossless proof forgets a semi-sync outsider that has left",
+                    "connected != null ? connected : group.reign().unmanagedAcks();",
+                    "connected != null ? connected : \"\";"),
+            outsiderBug(
+                    "an outsider's acks stop mattering before the replicas have caught up",
+                    "return replicasCaughtUp(view)",
+                    "return view.in(ServerState.RUNNING, group.primary())"),
             new Bug(
                     "a restarted primary is trusted without its replicas, though it was restored from a snapshot",
                     master("rules/Holders"),

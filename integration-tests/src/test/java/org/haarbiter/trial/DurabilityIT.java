@@ -8,8 +8,12 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.admin.GroupView;
+import org.haarbiter.lab.MariadbServer;
+import org.haarbiter.lab.MysqlServer;
+import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.lab.WriteLoad;
+import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,11 +37,82 @@ class DurabilityIT {
                 new ArenaPlan(engine, MEMBERS, work, false, 3, "normal", "lossless", "no-acknowledger-millis: 2000\n");
         try (Arena arena = Arena.open(plan)) {
             arena.makeWhole(LIMIT);
+            aSemiSyncOutsiderIsReportedInPlaceOfAMember(arena, engine);
             whatSomebodyChangedIsPutBack(arena, engine);
             writesWaitForAReplicaOrGoOnByPolicy(arena);
             aBoundedGroupWaitsForNobodyAndIsLosslessAgain(arena);
         }
         Arena.deleteWorkDirectory(work);
+    }
+
+    /** The outsider acknowledges while a member is down, so the primary counts as many semi-sync replicas as before. */
+    private static void aSemiSyncOutsiderIsReportedInPlaceOfAMember(Arena arena, ArenaPlan.Engine engine)
+            throws Exception {
+        SqlServer primary = arena.awaitSteady(LIMIT);
+        boolean mysql = engine == ArenaPlan.Engine.MYSQL;
+        ServerPlan plan = ServerPlan.of(
+                "outsider",
+                new Endpoint("127.0.1.99", primary.address().port()),
+                99,
+                arena.plan().work());
+        SqlServer member = arena.group().servers().stream()
+                .filter(server -> server != primary)
+                .findFirst()
+                .orElseThrow();
+        try (SqlServer outsider = mysql ? new MysqlServer(plan) : new MariadbServer(plan)) {
+            outsider.start();
+            outsider.awaitReady(LIMIT);
+            String semiSync = "SET GLOBAL " + (mysql ? "rpl_semi_sync_replica_enabled" : "rpl_semi_sync_slave_enabled");
+            outsider.asRoot(semiSync + "=0");
+            outsider.provisionReplicaOf(primary);
+            outsider.replicateByHand(primary);
+            awaitDumpThreads(primary, MEMBERS);
+            member.kill9();
+            arena.api()
+                    .await(
+                            Arena.GROUP,
+                            "no longer counts " + member.name(),
+                            LIMIT,
+                            g -> g.members().stream().anyMatch(m -> m.role().equals("away")));
+            assertThat(texts(arena, "unmanaged-acks-changed"))
+                    .as("an asynchronous outsider does no harm")
+                    .isEmpty();
+
+            outsider.asRoot("STOP REPLICA", semiSync + "=1", "START REPLICA");
+            String identity = outsider.askRoot(mysql ? "SELECT @@server_uuid" : "SELECT @@server_id");
+            arena.api()
+                    .await(
+                            Arena.GROUP,
+                            "names the outsider",
+                            LIMIT,
+                            g -> g.problems().stream()
+                                    .anyMatch(p -> p.code() == ProblemCode.UNMANAGED_SYNC_REPLICAS
+                                            && p.message()
+                                                    .matches(".*by 127\\.0\\.[0-9.:]+ \\(server ID " + identity
+                                                            + "\\)\\.")));
+            Ended rejected = Hactl.ended(arena, "failover", Arena.GROUP, "--yes", "--reason", "a test");
+            assertThat(rejected.err()).contains("No failover is lossless");
+        }
+        member.restart();
+        arena.api()
+                .await(
+                        Arena.GROUP,
+                        "is ready again",
+                        LIMIT,
+                        g -> g.problems().stream().noneMatch(p -> p.code() == ProblemCode.UNMANAGED_SYNC_REPLICAS));
+        arena.makeWhole(LIMIT);
+    }
+
+    private static void awaitDumpThreads(SqlServer primary, int count) {
+        await(count + " replicas are connected", () -> {
+            try {
+                return primary.askRoot(
+                                "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'")
+                        .equals(String.valueOf(count));
+            } catch (java.sql.SQLException e) {
+                throw new AssertionError(e);
+            }
+        });
     }
 
     private static void whatSomebodyChangedIsPutBack(Arena arena, ArenaPlan.Engine engine) throws Exception {

@@ -509,7 +509,7 @@ public final class AgentCore {
                         server.acknowledgers(),
                         steps.acknowledgersRequired(server, probes.toldNanos()),
                         server.waitingMillis(),
-                        server.acknowledgements().replicaHosts()),
+                        server.acknowledgements().replicas()),
                 new Sighting.Contents(history.complete() && !rebuilding, rebuilding, surplus),
                 identity.electable() && !rebuilding ? server.priority() : 0,
                 promises.peering(wish, stamp, clocks.nanos()),

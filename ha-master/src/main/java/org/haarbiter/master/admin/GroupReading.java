@@ -3,6 +3,7 @@ package org.haarbiter.master.admin;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -53,6 +54,7 @@ import org.haarbiter.words.Position;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.Release;
+import org.haarbiter.words.ReplicaConnections;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Severity;
 import org.haarbiter.words.Sighting;
@@ -77,6 +79,8 @@ final class GroupReading {
      * half this time.
      */
     private static final long STRANGE_MILLIS = 20_000;
+
+    private static final int MAX_NAMED_REPLICAS = 8;
 
     private final Arbiter arbiter;
     private final MasterFacts facts;
@@ -493,14 +497,8 @@ final class GroupReading {
                             + adopted.acknowledgersWanted() + ".",
                     "Check semi-sync replication on the replicas."));
         }
-        int strangers = open == null ? 0 : strangers(adopted, open);
-        if (strangers > 0) {
-            problems.add(Problem.warning(
-                    ProblemCode.UNMANAGED_REPLICAS,
-                    strangers + " replica(s) of " + primary + " are not members of the group."
-                            + " min-replicas-to-write and WAIT count them, but they cannot take over.",
-                    "Find them with INFO replication on " + primary
-                            + ". Start ha-agent beside each, or run there: REPLICAOF NO ONE"));
+        if (open != null && adopted.positionKind().refusesWithoutReplicas()) {
+            findUnmanagedReplicas(adopted, open);
         }
     }
 
@@ -559,22 +557,47 @@ final class GroupReading {
                                 + " another member is back."));
     }
 
-    /** The number of replicas that have had no agent for a while. Only for a primary that doesn't wait for its replicas. */
-    private int strangers(Group adopted, Heard open) {
+    /** Reports the replicas of a Redis primary that have had no agent for a while. */
+    private void findUnmanagedReplicas(Group adopted, Heard open) {
         long sinceNanos =
                 Math.max(open.since().attachedNanos(), view.remembered().phaseSinceNanos());
-        if (!adopted.positionKind().refusesWithoutReplicas() || millis(view.nowNanos() - sinceNanos) < STRANGE_MILLIS) {
-            return 0;
+        if (millis(view.nowNanos() - sinceNanos) < STRANGE_MILLIS) {
+            return;
         }
-        TreeSet<String> known = new TreeSet<>();
-        adopted.followers().forEach(follower -> known.add(follower.name()));
+        ReplicaConnections replicas = open.sighting().acknowledgements().replicas();
+        List<String> addresses = new ArrayList<>();
+        replicas.connections().forEach(connection -> addresses.add(connection.address()));
+        int unmanaged = replicas.known() ? addresses.size() : open.sighting().acknowledgers();
+        TreeMap<String, Endpoint> members = new TreeMap<>();
+        adopted.followers().forEach(replica -> members.put(replica.name(), replica.address()));
         // One that takes a copy, or is about to join.
         heard.forEach((member, last) -> {
             if (adopted.primaryMember().address().equals(last.sighting().source())) {
-                known.add(member);
+                members.put(member, last.sighting().address());
             }
         });
-        return open.sighting().acknowledgers() - known.size();
+        for (Map.Entry<String, Endpoint> member : members.entrySet()) {
+            Heard last = heard.get(member.getKey());
+            boolean disconnected = last != null
+                    && fresh(member.getKey())
+                    && !last.sighting().receiving()
+                    && millis(view.nowNanos() - last.since().stateNanos()) >= STRANGE_MILLIS;
+            // The primary may know a member by another address, so only a disconnected member explains no connection.
+            if (addresses.remove(member.getValue().toString()) || !disconnected) {
+                unmanaged--;
+            }
+        }
+        if (unmanaged > 0) {
+            String named = (unmanaged < addresses.size() ? "among " : "")
+                    + addresses.stream().limit(MAX_NAMED_REPLICAS).collect(Collectors.joining(", "));
+            problems.add(Problem.warning(
+                    ProblemCode.UNMANAGED_REPLICAS,
+                    unmanaged + " replica(s) of " + adopted.primary() + " are not members of the group"
+                            + (addresses.isEmpty() ? "" : " (" + named + ")")
+                            + ". min-replicas-to-write and WAIT count them, but they cannot take over.",
+                    "Find them with INFO replication on " + adopted.primary()
+                            + ". Start ha-agent beside each, or run there: REPLICAOF NO ONE"));
+        }
     }
 
     private @Nullable Problem whatWaits(Group adopted, Sighting s) {

@@ -146,6 +146,7 @@ final class Attention {
                 && primary.sighting().openEpoch() == group.epoch()
                 && !primary.sighting().rebuilding()
                 && !view.primaryRestarted()
+                && group.reign().unmanagedAcks().isEmpty()
                 && primary.since().shortNanos() == Long.MAX_VALUE
                 && primary.sighting().acknowledgersRequired() == group.acknowledgers()
                 && !group.maintenance().dueBy(view.wallMillis() + view.limits().silenceMillis())

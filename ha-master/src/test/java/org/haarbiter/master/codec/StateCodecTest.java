@@ -45,7 +45,7 @@ import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
     /** The place of {@link NameEntries.EndpointGroupSet} in the history. */
-    private static final int ENDPOINTS_SET = 21;
+    private static final int ENDPOINTS_SET = 22;
 
     private final StateCodec codec = new StateCodec();
 
@@ -103,6 +103,7 @@ class StateCodecTest {
                 new SwitchEntries.SwitchCompleted("g", 1, details, 2),
                 new NameEntries.NamesPublished("g", 1, details, 3),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", 4),
+                new PromiseEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
                 new PromiseEntries.AcknowledgersChanged("g", 1, 2, "said so", 5),
                 new PromiseEntries.Degraded("g", 1, "nobody is left", 5),
                 new PromiseEntries.PolicyChanged(

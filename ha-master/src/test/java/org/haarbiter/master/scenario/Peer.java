@@ -16,6 +16,7 @@ import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.ReplicaConnections;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
@@ -30,7 +31,7 @@ final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
             "state, detail, restart, agent, site, address, writable, source, receiving, applying, probed, heard, lag, received, applied,"
-                    + " accepted, sealed, fenced, open, attached, hosts, required, waiting, complete, electable, priority, engine, listens, remembered, stored, promised,"
+                    + " accepted, sealed, fenced, open, attached, connections, required, waiting, complete, electable, priority, engine, listens, remembered, stored, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
                     + " readers, version, uncopied, maxmemory, overfull";
 
@@ -68,7 +69,7 @@ final class Peer {
     private long fenced;
     private long open;
     private int attached;
-    private List<String> hosts = List.of();
+    private @Nullable List<ReplicaConnections.Connection> connections;
     private int required;
     private long waitingMillis;
     private boolean complete = true;
@@ -213,7 +214,9 @@ final class Peer {
             case "accepted" -> acceptedEpoch = line.number(value, "an epoch");
             case "open" -> open = line.number(value, "an epoch");
             case "attached" -> attached = line.number(value, "a number of acknowledgers");
-            case "hosts" -> hosts = List.of(value.split(",", -1));
+            case "connections" ->
+                connections =
+                        Stream.of(value.split(",", -1)).map(this::connection).toList();
             case "required" -> required = line.number(value, "a number of acknowledgers");
             case "waiting" -> waitingMillis = line.millis(value, "how long commits have waited");
             case "complete" -> complete = line.yesOrNo(value, setting);
@@ -339,7 +342,7 @@ final class Peer {
                                 state,
                                 detail,
                                 reached ? "process-" + process + "-of-" + name : "",
-                                serverId(),
+                                serverId(member()),
                                 version,
                                 writable),
                         new ReplicationStatus(
@@ -351,7 +354,13 @@ final class Peer {
                                 lagMillis,
                                 sourceLost ? -1 : sourceHeardMillis),
                         new Sighting.Epochs(acceptedTerm, acceptedEpoch, sealed, fenced, open),
-                        new Acknowledgements(attached, required, waitingMillis, hosts),
+                        new Acknowledgements(
+                                attached,
+                                required,
+                                waitingMillis,
+                                connections == null
+                                        ? ReplicaConnections.UNKNOWN
+                                        : ReplicaConnections.of(attached, connections)),
                         new Sighting.Contents(complete, rebuilding, surplus),
                         priority,
                         peering(),
@@ -364,9 +373,17 @@ final class Peer {
     }
 
     /** Of db1 all a's, of db2 all b's and so on: what they write is {@code a:1}, {@code b:1}. */
-    private String serverId() {
-        boolean numbered = kind == PositionKind.MYSQL_GTID && member().matches("db[1-6]");
-        return numbered ? Letters.identity((char) ('a' + member().charAt(2) - '1')) : "server-of-" + member();
+    /** The connection of a member, or of a client at another address that gives no identity. */
+    private ReplicaConnections.Connection connection(String client) {
+        boolean isMember = client.startsWith("db");
+        return new ReplicaConnections.Connection(
+                isMember && kind.ofTransactions() ? serverId(client) : "",
+                isMember ? address(client).toString() : client);
+    }
+
+    private String serverId(String member) {
+        boolean numbered = kind == PositionKind.MYSQL_GTID && member.matches("db[1-6]");
+        return numbered ? Letters.identity((char) ('a' + member.charAt(2) - '1')) : "server-of-" + member;
     }
 
     private Peering peering() {

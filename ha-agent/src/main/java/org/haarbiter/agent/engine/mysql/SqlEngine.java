@@ -41,6 +41,7 @@ import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
+import org.haarbiter.words.ReplicaConnections;
 import org.haarbiter.words.ReplicationStatus;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.ServerStatus;
@@ -122,11 +123,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     /** The newest replication state, which commands use too; null until this process has reported one. */
     private volatile @Nullable Replication replication;
 
-    /** See {@link Acknowledgements#replicaHosts}. */
-    private volatile List<String> replicaHosts = List.of();
-
-    /** The number of semi-sync replicas when {@link #replicaHosts} was read. Confined to the thread that reads it. */
-    private int replicaHostsCount;
+    private final ReplicaConnectionReader replicas = new ReplicaConnectionReader(this instanceof MariadbEngine);
 
     /** The checks of each round of the keeper thread, and those that it runs once a minute. */
     private final CheckRunner frequentChecks;
@@ -879,6 +876,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             replication = now;
             told = true;
             clock.saw(now, answer.applied(), System.nanoTime());
+            replicas.refresh(status, server, now.semiSync().acknowledgers(), deadline);
             if (answer.writable()) {
                 if (adopted) {
                     jam.look(status, server, answer.applied(), now, deadline);
@@ -905,6 +903,10 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             } else {
                 problems.add(queryFailed("replication status", e));
             }
+        }
+        SqlProblem rejection = replicas.rejection();
+        if (rejection != null) {
+            problems.add(queryFailed("replica connections", rejection));
         }
         addIfAny(problems, checkLogin);
         addIfAny(problems, canary.unavailable());
@@ -991,7 +993,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
                                 now == null ? -1 : now.semiSync().acknowledgers(),
                                 now == null ? 0 : now.semiSync().acknowledgersRequired(),
                                 waitingMillis,
-                                replicaHosts),
+                                now == null ? ReplicaConnections.UNKNOWN : replicas.last()),
                         now != null && now.semiSync().acknowledging(),
                         problems)
                 .withFitness(SourceRefusal.fitness(answer, now, fitness, lostMillis()))
@@ -1079,7 +1081,6 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             if (!replacing()) {
                 others.look(server, adopted, deadline);
             }
-            readReplicaHosts(server, deadline);
         } catch (SqlProblem e) {
             if (e.kind() == SqlProblem.Kind.LOST) {
                 throw e;
@@ -1087,32 +1088,6 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             // Mostly commits wait, or a privilege is missing. The checks that follow report that, and must still run.
             LOG.debug("looking at binary logs and channels", e);
         }
-    }
-
-    /** Reads the hosts only after the number of semi-sync replicas has changed, since the query is slow with thousands of clients. */
-    private void readReplicaHosts(ServerProcess server, long deadline) throws SqlProblem {
-        Replication now = replication;
-        int count = now == null ? 0 : Math.max(0, now.semiSync().acknowledgers());
-        if (count == replicaHostsCount) {
-            return;
-        }
-        List<String> hosts = new ArrayList<>();
-        if (count > 0) {
-            String select = this instanceof MariadbEngine
-                    ? "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND"
-                    : "SELECT PROCESSLIST_HOST FROM performance_schema.threads WHERE PROCESSLIST_COMMAND";
-            Rows rows = judging.run(
-                            server,
-                            select + " LIKE 'Binlog Dump%' ORDER BY 1 LIMIT " + Acknowledgements.MAX_HOSTS,
-                            deadline)
-                    .get(0);
-            for (int i = 0; i < rows.size(); i++) {
-                // MariaDB appends the client's ephemeral port.
-                hosts.add(this instanceof MariadbEngine ? rows.text(i, 0).replaceFirst(":\\d+$", "") : rows.text(i, 0));
-            }
-        }
-        replicaHosts = List.copyOf(hosts);
-        replicaHostsCount = count;
     }
 
     /** Notes that, from now on, commits wait for as many acknowledgements as this agent has set. */

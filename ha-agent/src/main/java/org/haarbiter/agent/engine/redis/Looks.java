@@ -396,6 +396,9 @@ final class Looks implements Question<Attached> {
         String position = info.position();
         boolean open = info.primary() ? !drained : !info.readOnly();
         boolean follows = info.source() != null;
+        int lagLimitSeconds = live == null || live.lagLimitSeconds() == 0
+                ? LiveSettings.USUAL_LAG_LIMIT_SECONDS
+                : live.lagLimitSeconds();
         return new Observation(
                 new ServerStatus(
                         state,
@@ -413,12 +416,10 @@ final class Looks implements Question<Attached> {
                         follows && info.link().up() ? 0 : -1,
                         follows ? clock.heardMillis(System.nanoTime()) : -1),
                 new Acknowledgements(
-                        info.acknowledgers(
-                                live == null || live.lagLimitSeconds() == 0
-                                        ? LiveSettings.USUAL_LAG_LIMIT_SECONDS
-                                        : live.lagLimitSeconds()),
+                        info.acknowledgers(lagLimitSeconds),
                         live == null ? 0 : live.acknowledgersRequired(),
-                        0),
+                        0,
+                        info.replicas(lagLimitSeconds)),
                 acknowledging,
                 problems,
                 false,

@@ -5,7 +5,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.words.Endpoint;
+import org.haarbiter.words.ReplicaConnections;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param role the server's role
  * @param link the replica's connection to its source
  * @param history the replication stream that the server holds
- * @param followers for each attached replica that has all the data, the seconds since its last acknowledgement
+ * @param followers the attached replicas that have all the data
  * @param memory the keys, and the memory that they take
  * @param clients the server's connections
  * @param files the snapshot and the append-only file
@@ -27,7 +29,7 @@ record ServerInfo(
         Role role,
         SourceLink link,
         History history,
-        List<Integer> followers,
+        List<Replica> followers,
         Memory memory,
         Clients clients,
         Files files) {
@@ -145,7 +147,7 @@ record ServerInfo(
         Map<String, String> all = new HashMap<>();
         long keys = 0;
         long expiring = 0;
-        List<Integer> followers = new ArrayList<>();
+        List<Replica> followers = new ArrayList<>();
         for (String line : text.lines().toList()) {
             int colon = line.indexOf(':');
             if (colon <= 0 || line.charAt(0) == '#') {
@@ -158,7 +160,8 @@ record ServerInfo(
                 expiring += Long.parseLong(field(value, "expires"));
             } else if (REPLICA.matcher(name).matches()) {
                 if (field(value, "state").equals("online")) {
-                    followers.add(Integer.parseInt(field(value, "lag")));
+                    followers.add(new Replica(
+                            field(value, "ip") + ":" + field(value, "port"), Integer.parseInt(field(value, "lag"))));
                 }
             } else {
                 all.put(name, value);
@@ -305,6 +308,26 @@ record ServerInfo(
 
     /** How many replicas count for {@code min-replicas-to-write} now. */
     int acknowledgers(int lagLimitSeconds) {
-        return (int) followers.stream().filter(lag -> lag <= lagLimitSeconds).count();
+        return (int) withinLag(lagLimitSeconds).count();
     }
+
+    /** The replicas that {@link #acknowledgers} counts. Redis knows them only by address. */
+    ReplicaConnections replicas(int lagLimitSeconds) {
+        List<ReplicaConnections.Connection> connections = withinLag(lagLimitSeconds)
+                .map(replica -> new ReplicaConnections.Connection("", replica.address()))
+                .toList();
+        return ReplicaConnections.of(connections.size(), connections);
+    }
+
+    private Stream<Replica> withinLag(int limitSeconds) {
+        return followers.stream().filter(replica -> replica.lagSeconds() <= limitSeconds);
+    }
+
+    /**
+     * An attached replica.
+     *
+     * @param address the host and port that it announces
+     * @param lagSeconds the time since its last acknowledgement
+     */
+    record Replica(String address, int lagSeconds) {}
 }

@@ -9,6 +9,7 @@ import java.util.Objects;
 import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.ReplicaConnections;
 import org.junit.jupiter.api.Test;
 
 /** With what Redis 7.0.15 has said. */
@@ -127,5 +128,8 @@ class ServerInfoTest {
                 """);
         assertThat(info.acknowledgers(2)).isEqualTo(1);
         assertThat(info.acknowledgers(10)).isEqualTo(2);
+        assertThat(info.replicas(2).connections())
+                .extracting(ReplicaConnections.Connection::address)
+                .containsExactly("10.0.1.22:6379");
     }
 }

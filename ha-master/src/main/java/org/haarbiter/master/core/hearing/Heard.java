@@ -42,7 +42,7 @@ public record Heard(
      * @param appliedNanos when the present applied position was first heard
      * @param shortNanos since when the server has fewer acknowledgers than its commits wait for; {@link Long#MAX_VALUE} while it has
      *     enough
-     * @param attachedNanos since when the server has as many acknowledgers as now
+     * @param attachedNanos since when the number of sync replicas and their connections are unchanged
      * @param requiredNanos when it was first heard that the server's commits wait for as many acknowledgements as now
      * @param followsNanos since when the server receives from its present source; {@link Long#MAX_VALUE} while it receives from none
      * @param closedNanos since when the server was heard to take no writes; {@link Long#MAX_VALUE} while it takes them. It
@@ -126,7 +126,12 @@ public record Heard(
                         tooFew(sighting)
                                 ? sameInstance ? Math.min(before.since().shortNanos(), arrivedNanos) : arrivedNanos
                                 : Long.MAX_VALUE,
-                        sameInstance && last.acknowledgers() == sighting.acknowledgers()
+                        sameInstance
+                                        && last.acknowledgers() == sighting.acknowledgers()
+                                        && last.acknowledgements()
+                                                .replicas()
+                                                .equals(sighting.acknowledgements()
+                                                        .replicas())
                                 ? before.since().attachedNanos()
                                 : arrivedNanos,
                         sameRequired ? before.since().requiredNanos() : arrivedNanos,

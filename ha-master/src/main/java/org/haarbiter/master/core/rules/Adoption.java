@@ -281,7 +281,7 @@ public final class Adoption {
                 primary.positionKind(),
                 policy,
                 1,
-                new Group.Reign(primary.member(), primary.instance(), 0, "", new TreeSet<>()),
+                new Group.Reign(primary.member(), primary.instance(), 0, "", new TreeSet<>(), ""),
                 new Phase.Steady(),
                 members,
                 new Group.Maintenance(null, new TreeMap<>(), Orders.NONE),

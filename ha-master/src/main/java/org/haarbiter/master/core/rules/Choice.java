@@ -188,7 +188,9 @@ public final class Choice {
                     newest.received(),
                     sealed,
                     "all servers of the group are back, and none has more: what restarts may have taken from them is"
-                            + " nowhere");
+                            + (group.reign().unmanagedAcks().isEmpty()
+                                    ? " nowhere"
+                                    : " at most on " + group.reign().unmanagedAcks()));
         }
         return new Hold(
                 "no proof that nothing is lost: " + (gap != null ? gap : noCandidate(sealed)) + restores(view, sealed),

@@ -27,13 +27,7 @@ final class Holders {
             return complete + " of the " + group.sealsNeeded()
                     + " followers that are needed are sealed with a whole history";
         }
-        Heard from = view.heardOf(group.primary());
-        if (from != null && from.sighting().acknowledgers() > group.followers().size()) {
-            return group.primary() + " had " + from.sighting().acknowledgers()
-                    + " acknowledgers, and the group has only "
-                    + group.followers().size() + " followers";
-        }
-        return null;
+        return UnmanagedAcksRule.gapInProof(view);
     }
 
     static long complete(List<Heard> sealed) {

@@ -3,7 +3,6 @@ package org.haarbiter.master.core.rules;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.state.Durability;
@@ -27,9 +26,6 @@ import org.jspecify.annotations.Nullable;
  *     accept data loss
  */
 public record Readiness(List<String> candidates, int spare, List<Problem> obstacles, Advice advice) {
-
-    /** How long a primary may count too many sync replicas: a member may be joining, or a replaced connection may still be open. */
-    private static final long UNMANAGED_GRACE_NANOS = Limits.nanos(10_000);
 
     /** Copies the collections. */
     public Readiness {
@@ -122,7 +118,7 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
                             + " are not known to wait for acknowledgements, so a failover could lose writes.",
                     "Check that semi-sync replication is installed and that replicas are attached."));
         }
-        Problem unmanaged = unmanagedSyncReplicas(view);
+        Problem unmanaged = UnmanagedAcksRule.problem(view);
         if (unmanaged != null) {
             obstacles.add(unmanaged);
         }
@@ -150,32 +146,6 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
                         ? Advice.of(obstacles.get(0))
                         : Advice.overrides(view);
         return new Readiness(candidates, reachable - needed, obstacles, advice);
-    }
-
-    /** The problem of a primary with more sync replicas than the group has, which {@link Holders#gapInProof} rejects; null if none. */
-    private static @Nullable Problem unmanagedSyncReplicas(View view) {
-        Group group = view.adopted();
-        Heard primary = view.heardOf(group.primary());
-        if (primary == null || !group.losslessByAcknowledgements()) {
-            return null;
-        }
-        int excess = primary.sighting().acknowledgers() - group.followers().size();
-        if (excess <= 0 || primary.arrivedNanos() - primary.since().attachedNanos() < UNMANAGED_GRACE_NANOS) {
-            return null;
-        }
-        List<String> hosts =
-                new ArrayList<>(primary.sighting().acknowledgements().replicaHosts());
-        // One connection for each replica: a binlog consumer may run on a replica's host.
-        group.followers().forEach(replica -> hosts.remove(replica.address().host()));
-        return Problem.critical(
-                ProblemCode.UNMANAGED_SYNC_REPLICAS,
-                excess + " semi-sync replica(s) of " + group.primary() + " are not replicas of the group"
-                        + (hosts.isEmpty()
-                                ? ""
-                                : " (look among the binlog connections from " + String.join(", ", hosts) + ")")
-                        + ". An acknowledged write may exist only there, so no failover is lossless.",
-                "Turn semi-sync off on each and reconnect it, or start ha-agent beside it. SHOW PROCESSLIST on "
-                        + group.primary() + " lists them as Binlog Dump.");
     }
 
     /** Why a replica is not eligible, including its name; null if it is. */

@@ -16,6 +16,9 @@ public enum Rule {
     LOG_OUTDATED(
             "Nothing is decided while an agent knows a decision that the log lacks, or too few agents have reported to tell; the group is adopted again once its members prove which is the primary.",
             LogRecovery::check),
+    UNMANAGED_ACKS(
+            "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
+            UnmanagedAcksRule::check),
     COMPLETE(
             "A switch is complete when the new primary says that it opened writes under the switch's epoch.",
             Promoted::complete),

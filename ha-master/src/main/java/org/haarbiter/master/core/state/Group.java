@@ -61,9 +61,16 @@ public record Group(
      * @param peers the members whose agents must all extend the lease when the primary goes on without masters. Every list that the
      *     primary's agent has contains them all, so one refusal is enough. Empty until that agent has confirmed a list; without a list
      *     the primary can't go on
+     * @param unmanagedAcks describes the clients outside the group that may have acknowledged writes which the replicas lack; empty
+     *     if there are none. Otherwise {@code acknowledgers} proves nothing
      */
     public record Reign(
-            String primary, String primaryInstance, int acknowledgers, String floor, SortedSet<String> peers) {
+            String primary,
+            String primaryInstance,
+            int acknowledgers,
+            String floor,
+            SortedSet<String> peers,
+            String unmanagedAcks) {
         /** Copies the collection. */
         public Reign {
             peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
@@ -339,6 +346,10 @@ public record Group(
 
     Group withPrimary(String newPrimary, String instance, int newAcknowledgers, String newFloor, Phase newPhase) {
         return with(draft -> {
+            if (!newPrimary.equals(reign.primary())) {
+                // The new floor has the old primary's acknowledged writes, or their loss was accepted.
+                draft.unmanagedAcks = "";
+            }
             draft.primary = newPrimary;
             // Whoever makes it the primary doesn't work on it any more.
             draft.downtimes = without(newPrimary);
@@ -386,6 +397,10 @@ public record Group(
 
     Group withAcknowledgers(int newAcknowledgers) {
         return with(draft -> draft.acknowledgers = newAcknowledgers);
+    }
+
+    Group withUnmanagedAcks(String clients) {
+        return with(draft -> draft.unmanagedAcks = clients);
     }
 
     Group withPolicy(Policy newPolicy) {

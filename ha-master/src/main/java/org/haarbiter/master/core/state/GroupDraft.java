@@ -16,6 +16,7 @@ final class GroupDraft {
     Phase phase;
     SortedMap<String, Member> members;
     SortedSet<String> peers;
+    String unmanagedAcks;
 
     @Nullable
     Pause pause;
@@ -41,6 +42,7 @@ final class GroupDraft {
         this.phase = before.phase();
         this.members = before.members();
         this.peers = before.reign().peers();
+        this.unmanagedAcks = before.reign().unmanagedAcks();
         this.pause = before.maintenance().pause();
         this.downtimes = before.maintenance().downtimes();
         this.streak = before.history().streak();
@@ -60,7 +62,7 @@ final class GroupDraft {
                 before.positionKind(),
                 policy,
                 epoch,
-                new Group.Reign(primary, primaryInstance, acknowledgers, floor, peers),
+                new Group.Reign(primary, primaryInstance, acknowledgers, floor, peers, unmanagedAcks),
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, orders),

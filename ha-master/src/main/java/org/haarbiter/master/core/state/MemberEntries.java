@@ -94,7 +94,12 @@ public final class MemberEntries {
                     policy,
                     epoch,
                     new Group.Reign(
-                            start.primary(), start.instance(), start.acknowledgers(), start.floor(), new TreeSet<>()),
+                            start.primary(),
+                            start.instance(),
+                            start.acknowledgers(),
+                            start.floor(),
+                            new TreeSet<>(),
+                            ""),
                     new Phase.Promoting(""),
                     members,
                     outdated == null

@@ -72,6 +72,27 @@ public final class PromiseEntries {
         }
     }
 
+    /**
+     * Begins or ends the period in which acknowledged writes may exist only on the primary and outside the group. It applies in any
+     * phase, since a primary also takes writes before a switchover drains it and before a failover is complete.
+     *
+     * @param clients see {@link Group.Reign#unmanagedAcks}; empty to end the period
+     */
+    @Entry.Kind("unmanaged-acks-changed")
+    public record UnmanagedAcksChanged(String group, long epoch, String clients, String evidence, long wallMillis)
+            implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group present = state.group(group);
+            if (present == null || present.epoch() != epoch) {
+                return state;
+            }
+            return state.with(
+                    present.withUnmanagedAcks(clients),
+                    event(index, this, epoch, "unmanaged-acks-changed", "arbiter", evidence, new TreeMap<>()));
+        }
+    }
+
     /** A person has changed what the group promises. */
     @Entry.Kind("policy-changed")
     public record PolicyChanged(String group, long epoch, Policy policy, String by, String reason, long wallMillis)

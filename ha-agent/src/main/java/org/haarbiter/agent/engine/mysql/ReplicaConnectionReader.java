@@ -1,0 +1,138 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.words.ReplicaConnections;
+import org.haarbiter.words.ReplicaConnections.Connection;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Identifies the connections that may acknowledge a server's commits. The queries visit every session, so they run only in the probe
+ * that finds a new number of semi-sync replicas, and then at growing intervals. The repetitions catch a connection that was still
+ * closing, and one that replaced another between two probes. Confined to the probe thread, except for {@link #last}.
+ */
+final class ReplicaConnectionReader {
+    private static final long FIRST_INTERVAL_NANOS = 250_000_000;
+    private static final long PROCESS_LIST_INTERVAL_NANOS = 4 * FIRST_INTERVAL_NANOS;
+    private static final long MAX_INTERVAL_NANOS = 5_000_000_000L;
+
+    /** A MySQL client asks for semi-sync and gives its UUID in user variables, whether or not it registers as a replica. */
+    private static final String MYSQL = "SELECT t.PROCESSLIST_HOST, " + userVariable("'replica_uuid','slave_uuid'")
+            + ", " + userVariable("'rpl_semi_sync_replica','rpl_semi_sync_slave'")
+            + " FROM performance_schema.threads t WHERE t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%'";
+
+    private static final String MARIADB_COUNT = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_clients'";
+
+    /** The count is read on both sides of the list, so that a member that comes or goes meanwhile is never counted but not listed. */
+    private static final String MARIADB = MARIADB_COUNT + ";SHOW SLAVE HOSTS;" + MARIADB_COUNT;
+
+    private static final String MARIADB_DUMP_THREADS =
+            "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump'";
+
+    private final boolean mariadb;
+
+    /** For MariaDB: the hosts of the binlog consumers that have not registered as replicas. */
+    private final List<String> unregistered = new ArrayList<>();
+
+    private volatile ReplicaConnections last = ReplicaConnections.UNKNOWN;
+    private String instance = "";
+    private int clients;
+    private @Nullable SqlProblem rejection;
+    private long intervalNanos;
+    private long dueNanos;
+
+    ReplicaConnectionReader(boolean mariadb) {
+        this.mariadb = mariadb;
+    }
+
+    private static String userVariable(String names) {
+        return "(SELECT MAX(v.VARIABLE_VALUE) FROM performance_schema.user_variables_by_thread v"
+                + " WHERE v.THREAD_ID=t.THREAD_ID AND v.VARIABLE_NAME IN (" + names + "))";
+    }
+
+    /** The newest result; unknown if the connections could not be read since their number changed. Any thread. */
+    ReplicaConnections last() {
+        return last;
+    }
+
+    /**
+     * Reads the connections if that is due.
+     *
+     * @param semiSyncClients the server's count in this probe; -1 without the plugin
+     * @throws SqlProblem if the server does not respond; for its errors see {@link #rejection}
+     */
+    void refresh(Line line, ServerProcess server, int semiSyncClients, long deadline) throws SqlProblem {
+        if (semiSyncClients != clients || !server.instance().equals(instance)) {
+            instance = server.instance();
+            clients = semiSyncClients;
+            last = clients > 0 ? ReplicaConnections.UNKNOWN : ReplicaConnections.NONE;
+            unregistered.clear();
+            rejection = null;
+            intervalNanos = FIRST_INTERVAL_NANOS;
+            dueNanos = System.nanoTime();
+        }
+        if (clients <= 0 || System.nanoTime() - dueNanos < 0) {
+            return;
+        }
+        try {
+            last = mariadb ? readMariadb(line, server, deadline) : readMysql(line, server, deadline);
+            rejection = null;
+        } catch (SqlProblem e) {
+            if (e.kind() != SqlProblem.Kind.REFUSED) {
+                throw e;
+            }
+            rejection = e;
+        } finally {
+            // Also after a timeout, or a slow query would delay every probe.
+            dueNanos = System.nanoTime() + intervalNanos;
+            intervalNanos = Math.min(2 * intervalNanos, MAX_INTERVAL_NANOS);
+        }
+    }
+
+    /** The server's error if it rejected the last query; otherwise null. */
+    @Nullable
+    SqlProblem rejection() {
+        return rejection;
+    }
+
+    private static ReplicaConnections readMysql(Line line, ServerProcess server, long deadline) throws SqlProblem {
+        Rows threads = line.run(server, MYSQL, deadline).get(0);
+        List<Connection> connections = new ArrayList<>();
+        for (int i = 0; i < threads.size(); i++) {
+            String semiSync = threads.text(i, 2);
+            if (!semiSync.isEmpty() && !semiSync.equals("0")) {
+                connections.add(new Connection(threads.text(i, 1), threads.text(i, 0)));
+            }
+        }
+        return ReplicaConnections.of(connections.size(), connections);
+    }
+
+    private ReplicaConnections readMariadb(Line line, ServerProcess server, long deadline) throws SqlProblem {
+        List<Rows> results = line.run(server, MARIADB, deadline);
+        Rows registered = results.get(1);
+        long acknowledging = Math.min(
+                results.get(0).number("Rpl_semi_sync_master_clients", 0),
+                results.get(2).number("Rpl_semi_sync_master_clients", 0));
+        List<Connection> connections = new ArrayList<>();
+        for (int i = 0; i < registered.size(); i++) {
+            connections.add(new Connection(
+                    registered.text(i, "Server_id"), registered.text(i, "Host") + ":" + registered.text(i, "Port")));
+        }
+        // The process list is slow, so it is read only if an unregistered client must exist, and once after each
+        // change.
+        if (acknowledging > registered.size() || intervalNanos == PROCESS_LIST_INTERVAL_NANOS) {
+            Rows threads = line.run(server, MARIADB_DUMP_THREADS, deadline).get(0);
+            unregistered.clear();
+            for (int i = 0; i < threads.size(); i++) {
+                unregistered.add(threads.text(i, 0).replaceFirst(":\\d+$", ""));
+            }
+            // One thread for each replica: a host may run both a replica and a binlog consumer.
+            for (int i = 0; i < registered.size(); i++) {
+                unregistered.remove(registered.text(i, "Host"));
+            }
+        }
+        unregistered.forEach(host -> connections.add(new Connection("", host)));
+        return ReplicaConnections.of((int) acknowledging, connections);
+    }
+}
