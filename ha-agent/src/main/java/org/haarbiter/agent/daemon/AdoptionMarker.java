@@ -10,6 +10,9 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.Durable;
+import org.haarbiter.time.Ticker;
+import org.haarbiter.words.Problem;
+import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,11 +25,18 @@ import org.slf4j.LoggerFactory;
 final class AdoptionMarker {
     private static final Logger LOG = LoggerFactory.getLogger(AdoptionMarker.class);
 
+    static final long RETRY_NANOS = 5_000_000_000L;
+
     private final String name;
     private final Supplier<@Nullable Path> directory;
     private final Executor disk;
+    private final Ticker ticker;
     private String read = "";
     private String written = "";
+    private long attemptNanos;
+
+    /** Set on the disk's thread. */
+    private volatile @Nullable Problem failure;
 
     /**
      * Touches no file before {@link #update}.
@@ -34,10 +44,11 @@ final class AdoptionMarker {
      * @param directory the server's data directory; null if there is none
      * @param disk runs the file operations in order; they may block on the server's disk
      */
-    AdoptionMarker(String group, String member, Supplier<@Nullable Path> directory, Executor disk) {
+    AdoptionMarker(String group, String member, Supplier<@Nullable Path> directory, Executor disk, Ticker ticker) {
         this.name = fileName(group, member);
         this.directory = directory;
         this.disk = disk;
+        this.ticker = ticker;
     }
 
     /** Several Redis servers may share a directory, so the name includes the member. */
@@ -51,20 +62,22 @@ final class AdoptionMarker {
     }
 
     /**
-     * Reads the marker once for each server process, and writes it once if that process is adopted.
+     * Reads the marker once for each server process, and writes it once if that process is adopted. Retries after a failure.
      *
      * @param instance the running server process
      * @param adopted true if this agent has a goal other than observe
      * @param found receives {@code instance} on the disk's thread if an earlier agent has marked it
      */
     void update(String instance, boolean adopted, Consumer<String> found) {
-        if (instance.equals(adopted ? written : read)) {
+        boolean retry = failure != null && ticker.nanos() - attemptNanos >= RETRY_NANOS;
+        if (instance.equals(adopted ? written : read) && !retry) {
             return;
         }
         Path parent = directory.get();
         if (parent == null) {
             return;
         }
+        attemptNanos = ticker.nanos();
         read = instance;
         if (adopted) {
             written = instance;
@@ -76,7 +89,13 @@ final class AdoptionMarker {
         }
     }
 
-    private static void access(Path file, String instance, boolean adopted, Consumer<String> found) {
+    /** The problem if the last attempt to read or write the marker failed; otherwise null. */
+    @Nullable
+    Problem problem() {
+        return failure;
+    }
+
+    private void access(Path file, String instance, boolean adopted, Consumer<String> found) {
         String text = instance + "\n";
         try {
             if (Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
@@ -87,12 +106,17 @@ final class AdoptionMarker {
                 Durable.replace(file, text);
                 LOG.info("recorded the adoption in {}", file);
             }
+            failure = null;
         } catch (IOException e) {
-            LOG.warn(
-                    "cannot access {}: {}. An agent that loses its state directory will not fence this server"
-                            + " until a leader responds",
-                    file,
-                    e.toString());
+            Problem problem = Problem.warning(
+                    ProblemCode.ADOPTION_NOT_RECORDED,
+                    "The agent cannot record the adoption in " + file + ": " + e
+                            + ". If it lost its state directory, it would not fence a partitioned primary.",
+                    "Check server.data-directory, and list that directory under ReadWritePaths in the agent's unit.");
+            if (!problem.equals(failure)) {
+                LOG.warn("{}", problem);
+            }
+            failure = problem;
         }
     }
 }

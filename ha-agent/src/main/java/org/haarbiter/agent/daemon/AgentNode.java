@@ -77,6 +77,7 @@ public final class AgentNode implements AutoCloseable {
     private final AgentCore core;
     private EpochStamp storedStamp;
     private boolean remembering;
+    private boolean serverSeen;
     private @Nullable Problem epochProblem;
 
     /**
@@ -113,7 +114,8 @@ public final class AgentNode implements AutoCloseable {
         long left = leftLease.take(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
         long now = Ticker.SYSTEM.nanos();
         this.epochWriter = singleThread("agent-epoch");
-        this.adoption = new AdoptionMarker(identity.group(), identity.member(), engine::dataDirectory, adoptionWriter);
+        this.adoption = new AdoptionMarker(
+                identity.group(), identity.member(), engine::dataDirectory, adoptionWriter, Ticker.SYSTEM);
         this.core = new AgentCore(
                 identity,
                 engine.traits(),
@@ -237,6 +239,11 @@ public final class AgentNode implements AutoCloseable {
         wholeHistory.saw(core.wholeHistory(), epochWriter);
         Sighting server = heartbeat.sighting();
         if (server.state() == ServerState.RUNNING || server.state() == ServerState.REFUSING) {
+            // Only at first: a node that is elected later must wait for its goal instead of fencing at once.
+            if (!serverSeen && engine.showsAdoption()) {
+                loop.post(() -> core.adoptedEarlier(server.instance()));
+            }
+            serverSeen = true;
             adoption.update(
                     server.instance(),
                     goal != null && goal.role() != Role.OBSERVE,
@@ -313,6 +320,10 @@ public final class AgentNode implements AutoCloseable {
         Problem unwritable = epochProblem != null ? epochProblem : stateProbe.problem();
         if (unwritable != null) {
             problems.add(unwritable);
+        }
+        Problem unrecorded = adoption.problem();
+        if (unrecorded != null) {
+            problems.add(unrecorded);
         }
         if (renewal != null) {
             problems.addAll(renewal.problems());

@@ -50,9 +50,7 @@ final class StopHook {
      * @return false if the server must be fenced and may still accept writes
      */
     static boolean fence(AgentSettings settings, Engine engine, Duration limit) {
-        if (!EpochFile.exists(settings.stateDirectory())
-                && !AdoptionMarker.exists(
-                        settings.identity().group(), settings.identity().member(), engine.dataDirectory())) {
+        if (!EpochFile.exists(settings.stateDirectory()) && !markedAsAdopted(settings, engine)) {
             LOG.info("the server is left as it is: its member was never adopted");
             return true;
         }
@@ -61,6 +59,16 @@ final class StopHook {
                 Duration.ofMillis(settings.timing().hungMillis()),
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
                 limit);
+    }
+
+    private static boolean markedAsAdopted(AgentSettings settings, Engine engine) {
+        if (engine.dataDirectory() == null) {
+            // The engine may learn the directory from the server.
+            engine.observe(Duration.ofMillis(settings.timing().hungMillis()));
+        }
+        return engine.showsAdoption()
+                || AdoptionMarker.exists(
+                        settings.identity().group(), settings.identity().member(), engine.dataDirectory());
     }
 
     /** The same with an engine of its own, in a process that goes on. The log says how it went. */

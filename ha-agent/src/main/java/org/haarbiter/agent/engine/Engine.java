@@ -39,6 +39,14 @@ public interface Engine extends AutoCloseable {
     }
 
     /**
+     * True if the last probe showed that an agent has managed the server since it started. For engines without a {@link #dataDirectory},
+     * which keep this evidence in the server. Any thread; does not block.
+     */
+    default boolean showsAdoption() {
+        return false;
+    }
+
+    /**
      * Tells the engine that its member is adopted. Until then probes, checks and housekeeping must change nothing on the server. Any
      * thread, any number of times; does not block.
      */

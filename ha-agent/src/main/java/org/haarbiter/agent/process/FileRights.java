@@ -26,7 +26,7 @@ public final class FileRights {
      *
      * @param pid the process's pid on this host
      * @param directory an absolute path, as the process sees it
-     * @throws IOException if the agent can't see the directory, because it runs as another user
+     * @throws IOException if the agent cannot see the directory
      */
     public static @Nullable Denial denial(int pid, Path directory) throws IOException {
         List<String> status = Files.readAllLines(Path.of("/proc/" + pid + "/status"));
@@ -34,7 +34,9 @@ public final class FileRights {
         if (user == 0) {
             return null;
         }
-        Path seen = Path.of("/proc/" + pid + "/root" + directory);
+        Path root = Path.of("/proc/" + pid + "/root");
+        // A sandbox with PrivateUsers hides the process's root.
+        Path seen = Files.isDirectory(root) ? Path.of(root.toString() + directory) : directory;
         long owner = attribute(seen, "unix:uid");
         long group = attribute(seen, "unix:gid");
         int mode = (int) attribute(seen, "unix:mode");

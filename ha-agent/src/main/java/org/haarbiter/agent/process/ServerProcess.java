@@ -177,21 +177,18 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * True if the process listens at that TCP port, on any address. An agent with a user of its own can't see which process owns a
-     * socket. Then the port must belong to the process's user, and the process must run that program.
+     * True if the process listens at that TCP port, on any address. An agent with another user or user namespace cannot see which
+     * process owns a socket. Then the port must belong to the process's user, and the process must run that program.
      *
-     * @param program a text in the process's command line; null if the agent runs as the server's user or as root
-     * @throws IOException if the agent may not inspect the process
+     * @param program a text in the process's command line
+     * @throws IOException if the process has exited
      */
-    public boolean listensAt(int port, @Nullable String program) throws IOException {
+    public boolean listensAt(int port, String program) throws IOException {
         Path process = Path.of("/proc/" + pid);
         Set<Integer> own = null;
         try {
             own = sockets();
         } catch (AccessDeniedException e) {
-            if (program == null) {
-                throw e;
-            }
             if (!Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1)
                     .contains(program)) {
                 return false;

@@ -2,6 +2,8 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,9 +15,26 @@ class AdoptionMarkerTest {
     Path data;
 
     private final List<String> found = new ArrayList<>();
+    private long nanos;
 
     private AdoptionMarker newAgent(String member) {
-        return new AdoptionMarker("shop", member, () -> data, Runnable::run);
+        return new AdoptionMarker("shop", member, () -> data, Runnable::run, () -> nanos);
+    }
+
+    @Test
+    void aFailedWriteIsReportedUntilARetrySucceeds() throws IOException {
+        Files.delete(data);
+        AdoptionMarker marker = newAgent("db1");
+        marker.update("boot/7/1", true, found::add);
+        assertThat(marker.problem()).asString().contains("ADOPTION_NOT_RECORDED", data.toString());
+
+        Files.createDirectory(data);
+        marker.update("boot/7/1", true, found::add);
+        assertThat(data).isEmptyDirectory();
+        nanos += AdoptionMarker.RETRY_NANOS;
+        marker.update("boot/7/1", true, found::add);
+        assertThat(marker.problem()).isNull();
+        assertThat(AdoptionMarker.exists("shop", "db1", data)).isTrue();
     }
 
     @Test

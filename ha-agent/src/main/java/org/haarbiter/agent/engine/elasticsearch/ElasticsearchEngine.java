@@ -75,6 +75,15 @@ public final class ElasticsearchEngine implements Engine {
     }
 
     @Override
+    public boolean showsAdoption() {
+        Cluster cluster = looks.cluster();
+        // Only the agent beside the elected node fences the cluster.
+        return cluster != null
+                && looks.aliases() != null
+                && !cluster.incarnation().isEmpty();
+    }
+
+    @Override
     public void markAdopted() {
         looks.markAdopted();
     }

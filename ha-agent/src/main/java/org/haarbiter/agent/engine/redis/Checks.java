@@ -134,6 +134,7 @@ final class Checks {
     private final Links links;
     private final AccountDigests accounts;
     private final int pid;
+    private String directory = "";
 
     private final List<Problem> problems = new ArrayList<>();
     private final List<Problem> blockers = new ArrayList<>();
@@ -173,6 +174,11 @@ final class Checks {
                 failures);
     }
 
+    /** The server's {@code dir} setting; empty unless the checks have read it. */
+    String directory() {
+        return directory;
+    }
+
     private void check(String subject, Task task) {
         try {
             task.run();
@@ -209,7 +215,8 @@ final class Checks {
         sentinels(Link.text(said.get(4)));
         if (!live.isEmpty()) {
             check("the replication settings", () -> values(live, problems));
-            lastChoice = writesNowhere(live.getOrDefault("dir", ""), problems);
+            directory = live.getOrDefault("dir", "");
+            lastChoice = writesNowhere(problems);
             encryption(live);
             check("the replication account's permissions", () -> copying(link, live, problems, deadlineNanos));
             check("the settings that members must share", () -> {
@@ -373,7 +380,7 @@ final class Checks {
      * True if the server can't write into its directory. It then has no snapshots, and refuses clients' writes after the first one
      * fails.
      */
-    private boolean writesNowhere(String directory, List<Problem> found) {
+    private boolean writesNowhere(List<Problem> found) {
         if (directory.isEmpty()) {
             return false;
         }

@@ -235,7 +235,7 @@ final class Looks implements Question<Attached> {
                         + " agent in the server's pid namespace, or give the server's own Unix socket in 'socket'");
             }
             ServerProcess process = ServerProcess.of(pid);
-            if (!process.listensAt(settings.address().port(), null)) {
+            if (!listens(process)) {
                 process.close();
                 throw stranger(
                         socket == null
@@ -253,6 +253,11 @@ final class Looks implements Question<Attached> {
         } catch (IOException e) {
             throw stranger("its process isn't known: " + e.getMessage());
         }
+    }
+
+    /** A sandbox with PrivateUsers, like that of Debian's unit, hides the server's descriptors even from its own user. */
+    private boolean listens(ServerProcess process) throws IOException {
+        return process.listensAt(settings.address().port(), "server");
     }
 
     private static boolean isServer(int pid, int reportedPid) throws IOException {
@@ -514,9 +519,7 @@ final class Looks implements Question<Attached> {
         try (UnixSocket peer = UnixSocket.connect(socket)) {
             ServerProcess process = ServerProcess.of(peer.peerPid());
             boolean same = before != null && before.instance().equals(process.instance());
-            if (same
-                    || !ProcessTable.runs(process.pid(), PROGRAM)
-                    || !process.listensAt(settings.address().port(), null)) {
+            if (same || !ProcessTable.runs(process.pid(), PROGRAM) || !listens(process)) {
                 process.close();
             } else {
                 become(new Attached(process, ""));

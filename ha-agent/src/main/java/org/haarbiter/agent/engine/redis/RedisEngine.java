@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -84,10 +86,18 @@ public final class RedisEngine implements Engine {
     @Override
     public @Nullable Path dataDirectory() {
         Attached server = looks.watched().server();
-        // The server's dir setting is its working directory.
-        return settings.dataDirectory() != null || server == null
-                ? settings.dataDirectory()
-                : Path.of("/proc/" + server.process().pid() + "/cwd");
+        if (settings.dataDirectory() != null || server == null) {
+            return settings.dataDirectory();
+        }
+        // The server's dir setting is its working directory. This path also leads into a container.
+        Path workingDirectory = Path.of("/proc/" + server.process().pid() + "/cwd");
+        try {
+            Files.readSymbolicLink(workingDirectory);
+            return workingDirectory;
+        } catch (IOException e) {
+            // A sandbox with PrivateUsers hides the link.
+            return upkeep.reportedDirectory();
+        }
     }
 
     // Death.

@@ -51,6 +51,7 @@ final class Upkeep implements AutoCloseable {
     private final Thread thread;
     private volatile @Nullable Problem resyncDiskFull;
     private volatile Checks.Found checked = Checks.Found.NOTHING;
+    private volatile @Nullable Path reportedDirectory;
     private volatile boolean canaryStarted;
     private volatile boolean answering;
     private volatile boolean adopted;
@@ -117,10 +118,17 @@ final class Upkeep implements AutoCloseable {
         return adopted;
     }
 
+    /** The server's {@code dir} setting; null before the first checks of its process. */
+    @Nullable
+    Path reportedDirectory() {
+        return reportedDirectory;
+    }
+
     /** Drops the findings about the previous server process. */
     void forget() {
         checked = Checks.Found.NOTHING;
         checksFailed = null;
+        reportedDirectory = null;
         pausedSeconds = 0;
     }
 
@@ -307,10 +315,13 @@ final class Upkeep implements AutoCloseable {
     }
 
     private void check(Attached server) {
-        Checks.Found found =
-                new Checks(settings, links, accounts, server.process().pid()).run(CHECK_LIMIT_NANOS);
+        Checks checks = new Checks(settings, links, accounts, server.process().pid());
+        Checks.Found found = checks.run(CHECK_LIMIT_NANOS);
         if (!server.equals(attached.get())) {
             return;
+        }
+        if (!checks.directory().isEmpty()) {
+            reportedDirectory = Path.of(checks.directory());
         }
         incompleteChecks = found.failures().isEmpty() ? 0 : incompleteChecks + 1;
         checked = found.failures().isEmpty() ? found : found.orEarlier(checked);
