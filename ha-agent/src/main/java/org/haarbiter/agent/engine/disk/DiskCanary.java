@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.AccessMode;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -11,6 +12,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
@@ -33,6 +35,7 @@ public final class DiskCanary implements AutoCloseable {
     private final Path directory;
     private final Path file;
     private final int diskMillis;
+    private final BooleanSupplier adopted;
     private final ByteBuffer block = ByteBuffer.allocateDirect(BYTES);
     private final Thread thread;
     private volatile boolean closed;
@@ -49,8 +52,13 @@ public final class DiskCanary implements AutoCloseable {
     /** A fault of the disk. */
     public record Trouble(ServerState state, String detail) {}
 
-    /** Nothing is written before {@link #start}. */
-    public DiskCanary(Path directory, int diskMillis) {
+    /**
+     * Nothing is written before {@link #start}.
+     *
+     * @param adopted while false, the canary only checks the directory's permissions and free space, and writes nothing
+     */
+    public DiskCanary(Path directory, int diskMillis, BooleanSupplier adopted) {
+        this.adopted = adopted;
         this.directory = directory;
         this.file = directory.resolve(".ha-arbiter-canary");
         this.diskMillis = diskMillis;
@@ -92,8 +100,12 @@ public final class DiskCanary implements AutoCloseable {
         while (!closed) {
             beganNanos = System.nanoTime();
             try {
-                write();
-                worked = true;
+                if (adopted.getAsBoolean()) {
+                    write();
+                    worked = true;
+                } else {
+                    directory.getFileSystem().provider().checkAccess(directory, AccessMode.WRITE);
+                }
                 unavailable = null;
                 if (store == null) {
                     // Once: it reads the whole table of mounts.

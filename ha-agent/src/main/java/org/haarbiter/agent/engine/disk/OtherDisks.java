@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BooleanSupplier;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
@@ -24,14 +25,16 @@ public final class OtherDisks implements AutoCloseable {
 
     private final Path dataDirectory;
     private final int diskMillis;
+    private final BooleanSupplier adopted;
     private final Map<Path, DiskCanary> canaries = new ConcurrentSkipListMap<>();
 
     private volatile List<Path> looked = List.of();
 
     private volatile boolean closed;
 
-    /** Watches nothing before {@link #watch}. */
-    public OtherDisks(Path dataDirectory, int diskMillis) {
+    /** Watches nothing before {@link #watch}, and writes nothing while {@code adopted} is false. */
+    public OtherDisks(Path dataDirectory, int diskMillis, BooleanSupplier adopted) {
+        this.adopted = adopted;
         this.dataDirectory = dataDirectory;
         this.diskMillis = diskMillis;
     }
@@ -53,7 +56,7 @@ public final class OtherDisks implements AutoCloseable {
         });
         for (Path directory : needed) {
             if (!closed && !canaries.containsKey(directory) && apart(directory)) {
-                DiskCanary canary = new DiskCanary(directory, diskMillis);
+                DiskCanary canary = new DiskCanary(directory, diskMillis, adopted);
                 canaries.put(directory, canary);
                 canary.start();
             }

@@ -168,13 +168,13 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         this.fenceFirst = new Line(settings);
         this.fenceSecond = new Line(settings);
         this.reset = new ConnectionReset(settings.address());
-        this.canary = new DiskCanary(settings.dataDirectory(), settings.limits().diskMillis());
+        this.canary = new DiskCanary(settings.dataDirectory(), settings.limits().diskMillis(), this::adopted);
         this.jam =
                 new WriteJam(settings, this instanceof MariadbEngine ? MariadbEngine.SESSIONS : MysqlEngine.SESSIONS);
         this.heldLock = new HeldLock(this instanceof MariadbEngine ? MariadbEngine.LOCKED : MysqlEngine.LOCKED);
         this.senderJam = this instanceof MariadbEngine ? new SenderJam(settings) : null;
         this.copyJam = new CopyJam(settings, this instanceof MariadbEngine, reset, jam, switchedOff);
-        this.disks = new OtherDisks(settings.dataDirectory(), settings.limits().diskMillis());
+        this.disks = new OtherDisks(settings.dataDirectory(), settings.limits().diskMillis(), this::adopted);
         this.marker = new RebuildMarker(settings.rebuild().stateDirectory());
         this.others = new OtherChannels(
                 this instanceof MariadbEngine ? new MariadbChannels() : new MysqlChannels(), settings);

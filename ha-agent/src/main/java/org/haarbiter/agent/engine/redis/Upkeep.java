@@ -100,7 +100,7 @@ final class Upkeep implements AutoCloseable {
         Path directory = settings.dataDirectory();
         this.canary = directory == null
                 ? null
-                : new DiskCanary(directory, settings.limits().diskMillis());
+                : new DiskCanary(directory, settings.limits().diskMillis(), this::adopted);
         this.thread = new Thread(this::run, "keep-connections");
         thread.setDaemon(true);
     }
@@ -109,7 +109,7 @@ final class Upkeep implements AutoCloseable {
         thread.start();
     }
 
-    /** Allows the one change that this class makes: aborting a {@code FAILOVER}. */
+    /** Allows the changes that this class makes: aborting a {@code FAILOVER}, and writing the disk canary. */
     void markAdopted() {
         adopted = true;
     }

@@ -1,0 +1,36 @@
+package org.haarbiter.agent.engine.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(60)
+class DiskCanaryTest {
+    @Test
+    void beforeAdoptionItChecksTheDirectoryAndWritesNothing(@TempDir Path work) throws Exception {
+        Path data = work.resolve("data");
+        AtomicBoolean adopted = new AtomicBoolean();
+        try (DiskCanary canary = new DiskCanary(data, 60_000, adopted::get)) {
+            canary.start();
+            await(() -> canary.unavailable() != null);
+            Files.createDirectory(data);
+            await(() -> canary.unavailable() == null);
+            assertThat(data).isEmptyDirectory();
+
+            adopted.set(true);
+            await(() -> Files.exists(data.resolve(".ha-arbiter-canary")));
+        }
+    }
+
+    private static void await(BooleanSupplier condition) throws InterruptedException {
+        while (!condition.getAsBoolean()) {
+            Thread.sleep(10);
+        }
+    }
+}
