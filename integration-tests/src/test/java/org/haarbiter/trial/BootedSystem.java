@@ -26,8 +26,12 @@ final class BootedSystem implements AutoCloseable {
     private final Process container;
     private final long init;
 
-    /** Mounts a copy of the root file system below {@code work}, leaves out what is enabled there, and boots it. */
-    BootedSystem(Path work) throws IOException, InterruptedException {
+    /**
+     * Mounts a copy of the root file system below {@code work}, leaves out what is enabled there, and boots it.
+     *
+     * @param options further options of systemd-nspawn
+     */
+    BootedSystem(Path work, String... options) throws IOException, InterruptedException {
         this.memory = Files.createDirectories(work.resolve("memory"));
         PackageRoot.output("mount", "-t", "tmpfs", "-o", SIZE, "tmpfs", memory.toString());
         Path upper = Files.createDirectories(memory.resolve("upper"));
@@ -49,6 +53,7 @@ final class BootedSystem implements AutoCloseable {
                 "--private-network",
                 "--console=pipe",
                 "systemd.unit=multi-user.target"));
+        command.addAll(1, List.of(options));
         for (String service : List.of("networkd", "resolved", "timesyncd", "logind")) {
             command.add("systemd.mask=systemd-" + service + ".service");
         }
