@@ -1,5 +1,6 @@
 package org.haarbiter.logging;
 
+import java.util.function.UnaryOperator;
 import java.util.logging.ConsoleHandler;
 import java.util.logging.Handler;
 import java.util.logging.Level;
@@ -30,6 +31,25 @@ public final class Logging {
 
     /** Sets the format and the levels: ours from INFO on, libraries' from WARNING on. Called once, first thing in main. */
     public static void configure() {
+        configure(UnaryOperator.identity());
+    }
+
+    /**
+     * Like {@link #configure()}, but a thread of its own writes the lines, so logging never blocks. A normal exit writes the pending lines;
+     * call {@link #flush} before {@link Runtime#halt}.
+     */
+    public static void configureAsync() {
+        configure(AsyncHandler::new);
+    }
+
+    /** Waits for pending lines, for at most 500 ms after {@link #configureAsync}. */
+    public static void flush() {
+        for (Handler handler : ROOT.getHandlers()) {
+            handler.flush();
+        }
+    }
+
+    private static void configure(UnaryOperator<Handler> wrapper) {
         if (System.getProperty("java.util.logging.config.file") != null) {
             return;
         }
@@ -37,7 +57,7 @@ public final class Logging {
         Handler console = new ConsoleHandler();
         console.setFormatter(new LineFormatter());
         console.setLevel(Level.ALL);
-        ROOT.addHandler(console);
+        ROOT.addHandler(wrapper.apply(console));
         ROOT.setLevel(Level.WARNING);
         OURS.setLevel(Level.INFO);
         RAFT.setLevel(Level.SEVERE);

@@ -64,7 +64,8 @@ public final class AgentMain {
             System.exit(2);
             return;
         }
-        Logging.configure();
+        // A blocked standard error must not block a fence.
+        Logging.configureAsync();
         try {
             if (hook && leftInGoodOrder()) {
                 return;
@@ -185,14 +186,17 @@ public final class AgentMain {
         if (!process.stop()) {
             // The log may be closed already.
             System.err.println("ha-agent: the server couldn't be left in good order (a stop hook fences it)");
+            Logging.flush();
             Runtime.getRuntime().halt(1);
         }
+        Logging.flush();
     }
 
     /** Ends the process after a fault that leaves a server without an agent, so that the stop hook runs. */
     static void fail(Thread thread, Throwable fault) {
         LoggerFactory.getLogger(AgentMain.class)
                 .error("a fault in the agent itself, in thread {}: the process ends", thread.getName(), fault);
+        Logging.flush();
         Runtime.getRuntime().halt(1);
     }
 }
