@@ -347,7 +347,8 @@ class GettingStartedIT {
         Files.writeString(
                 directory.resolve("server.cnf"),
                 // The server's own settings come first, so that the shipped file would override them.
-                "[mysqld]\nsecure_file_priv=" + server.dataDir().resolveSibling("files")
+                "[mysqld]\nloose_replica_parallel_workers=3\nloose_binlog_group_commit_sync_delay=7\nsecure_file_priv="
+                        + server.dataDir().resolveSibling("files")
                         + "\nuser=root\nskip_name_resolve=ON\nlog_bin=binlog\nserver_id=" + plan.serverId()
                         + "\nbind_address=" + plan.address().host() + "\nport=" + PORT + "\ndatadir="
                         + server.dataDir() + "\nsocket=" + server.socket() + "\npid_file=" + directory.resolve("pid")
@@ -358,6 +359,10 @@ class GettingStartedIT {
         assertThat(server.askRoot("SELECT @@log_bin_basename")).endsWith("/binlog");
         if (server.askRoot("SELECT @@version").contains("MariaDB")) {
             assertThat(server.askRoot("SELECT @@secure_file_priv")).endsWith("/files/");
+        } else {
+            assertThat(server.askRoot(
+                            "SELECT CONCAT(@@replica_parallel_workers, ' ', @@binlog_group_commit_sync_delay)"))
+                    .isEqualTo("3 7");
         }
         return server;
     }
