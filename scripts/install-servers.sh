@@ -10,7 +10,7 @@
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven: of the first the build that Elastic publishes for tests, without what costs a licence.
-# MariaDB, Redis, BIND, Knot, PowerDNS, HAProxy, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. Of the clients, redis-py is one, too;
+# MariaDB, Redis, BIND, Knot, PowerDNS, HAProxy, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. Of the clients, redis-py and PyMySQL are too;
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, with the Node.js that is here or Debian's.
 # Nothing is downloaded twice; removing that directory is all there is to undo for these and ioredis.
 set -euo pipefail
@@ -354,6 +354,7 @@ install_systemd() {
 install_clients() {
   local source=$home/integration-tests/src/test/clients target=$servers_dir/clients
   /usr/bin/python3 -c 'import redis.sentinel' 2>/dev/null || apt_install python3-redis
+  /usr/bin/python3 -c 'import pymysql' 2>/dev/null || apt_install python3-pymysql
   on_path node >/dev/null || apt_install nodejs
   if cmp -s "$source/package-lock.json" "$target/installed.json"; then
     say "clients: $target"

@@ -3,7 +3,15 @@ package org.haarbiter.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.sync.RedisCommands;
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.SocketAddressResolver;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -144,6 +152,55 @@ abstract class RedisContract extends EngineContract<RedisServer> {
             assertThat(writeThrough(pool)).isEqualTo(1);
         }
         awaitRow(former, 1);
+    }
+
+    /** Lettuce reconnects automatically, but only after a disconnect, and then to the cached address. */
+    @Test
+    void lettuceLeavesTheFormerPrimaryOnceItsNameHasMoved() throws Exception {
+        losslessGroup(2);
+        Seat<RedisServer> former = seats.get(0);
+        Seat<RedisServer> next = seats.get(1);
+        AtomicReference<Endpoint> cachedName = new AtomicReference<>(former.server.address());
+        ClientResources resources = ClientResources.builder()
+                .socketAddressResolver(new SocketAddressResolver() {
+                    @Override
+                    public SocketAddress resolve(RedisURI name) {
+                        return new InetSocketAddress(cachedName.get().host(), name.getPort());
+                    }
+                })
+                .build();
+        open.add(() -> resources.shutdown(0, 1, TimeUnit.SECONDS).await());
+        RedisURI writeName = RedisURI.Builder.redis(
+                        "cache-rw.test", cachedName.get().port())
+                .withAuthentication(Account.APPLICATION.user(), Account.APPLICATION.password())
+                .build();
+        try (RedisClient client = RedisClient.create(resources, writeName)) {
+            RedisCommands<String, String> commands = client.connect().sync();
+            assertThat(commands.sadd(ROWS, "1")).isEqualTo(1);
+            former.engine.drain(Seat.LIMIT);
+            awaitRow(next, 1);
+            next.engine.promote(new Promotion(2, former.look().received(), 0), () -> true, Seat.LIMIT);
+            former.engine.follow(new Following(next.server.address(), true), Seat.LIMIT);
+            former.await(
+                    "the return through the cached name",
+                    seen -> write(commands).contains("READONLY"));
+            cachedName.set(next.server.address());
+            assertThat(write(commands)).contains("READONLY");
+
+            assertThat(former.engine.disconnectClients(Seat.LIMIT)).isEqualTo(1);
+            former.await("a write on the new primary", seen -> write(commands).isEmpty());
+        }
+        awaitRow(former, 2);
+    }
+
+    /** Writes row 2, and returns the error; empty if there is none. */
+    private static String write(RedisCommands<String, String> commands) {
+        try {
+            commands.sadd(ROWS, "2");
+            return "";
+        } catch (RedisException e) {
+            return e.toString();
+        }
     }
 
     private static long writeThrough(ConnectionPool pool) {

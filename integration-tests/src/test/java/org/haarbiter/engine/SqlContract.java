@@ -634,7 +634,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(rows(replica)).contains(1L, 2L, 3L);
     }
 
-    /** HikariCP keeps a connection on which every write is rejected, because it still answers pings. */
+    /** HikariCP and PyMySQL keep a connection on which every write is rejected, because it still answers pings. */
     @Test
     void aPoolLeavesTheFormerPrimaryOnceItsNameHasMoved() throws Exception {
         losslessGroup(2);
@@ -642,6 +642,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         Seat<SqlServer> next = seats.get(1);
         AtomicReference<SqlServer> cachedName = new AtomicReference<>(former.server);
         try (HikariDataSource pool = new HikariDataSource();
+                PyMysqlClient python = new PyMysqlClient();
                 Connection administrator = former.server.root()) {
             pool.setDataSource(new MysqlDataSource() {
                 @Override
@@ -651,13 +652,18 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 }
             });
             assertThat(writeThrough(pool, 1)).isZero();
+            // Always after the pool: without a cached login on the server, PyMySQL needs another package for MySQL's.
+            assertThat(python.write(cachedName.get().address(), 3)).isZero();
             former.engine.drain(Seat.LIMIT);
-            awaitRow(next, 1);
+            awaitRow(next, 3);
             next.engine.promote(new Promotion(2, former.look().received(), 0), () -> true, Seat.LIMIT);
             follow(former, next);
             assertThat(former.engine.disconnectClients(Seat.LIMIT)).isPositive();
             former.await("the pool's return through the cached name", seen -> writeThrough(pool, 2) == READ_ONLY_ERROR);
+            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(-1);
+            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(READ_ONLY_ERROR);
             cachedName.set(next.server);
+            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(READ_ONLY_ERROR);
             assertThat(writeThrough(pool, 2))
                     .as("a write without another disconnect")
                     .isNotZero();
@@ -669,7 +675,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         .isNegative();
                 former.engine.disconnectClients(Seat.LIMIT);
             } while (writeThrough(pool, 2) != 0);
+            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(-1);
+            assertThat(python.write(cachedName.get().address(), 4)).isZero();
             awaitRow(former, 2);
+            awaitRow(former, 4);
             assertThat(administrator.isValid(0)).isTrue();
         }
     }

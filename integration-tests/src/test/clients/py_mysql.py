@@ -1,0 +1,23 @@
+"""An application with PyMySQL at its defaults: python3 py_mysql.py USER PASSWORD
+
+Like a pool, it keeps its connection until that is lost. Each input line is "HOST PORT ID": the current address of the write name, and a
+row to insert. The response is 0 if the row was written, the server's error code if it was rejected, or -1 if the connection was lost.
+"""
+
+import sys
+
+import pymysql
+
+user, password = sys.argv[1:]
+connection = None
+for line in sys.stdin:
+    host, port, row = line.split()
+    if connection is None or not connection.open:
+        connection = pymysql.connect(host=host, port=int(port), user=user, password=password)
+    try:
+        with connection.cursor() as cursor:
+            cursor.execute("INSERT INTO app.writes (id) VALUES (%s)", row)
+        connection.commit()
+        print(0, flush=True)
+    except pymysql.MySQLError as error:
+        print(error.args[0] if connection.open else -1, flush=True)
