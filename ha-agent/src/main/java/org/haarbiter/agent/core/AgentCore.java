@@ -333,6 +333,14 @@ public final class AgentCore {
         }
     }
 
+    /**
+     * Takes the time from which the lease of an earlier agent that crashed is counted. Without it, the lease is counted from the creation
+     * of this core, which comes late after a slow startup. Has no effect if the earlier agent handed over its lease.
+     */
+    public void lastRenewalBefore(long nanos) {
+        fences.lastRenewalBefore(nanos);
+    }
+
     /** The agent's disk holds this epoch now. */
     public void remembered(long epoch) {
         promises.remembered(epoch);

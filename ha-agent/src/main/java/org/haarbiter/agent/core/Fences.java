@@ -27,6 +27,10 @@ final class Fences {
     private boolean tookOrders;
 
     private final long unansweredEndNanos;
+    private final boolean leaseHandedOver;
+
+    /** When the lease of an earlier agent that crashed needs a fence at the latest; {@link Long#MAX_VALUE} if that is not known. */
+    private long crashedLeaseEndNanos = Long.MAX_VALUE;
 
     /** How long closing may take after the lease ends, since no client hears of the server's writes; 0 if commits don't wait. */
     private long closingNanos;
@@ -53,12 +57,20 @@ final class Fences {
         this.unansweredEndNanos = heldUntilNanos == Long.MIN_VALUE
                 ? nowNanos + AgentLimits.nanos(limits.unansweredMillis())
                 : heldUntilNanos - AgentLimits.nanos(limits.leaseSlackMillis());
+        this.leaseHandedOver = heldUntilNanos != Long.MIN_VALUE;
         this.tookOrders = knownEpoch > 0 || heldUntilNanos != Long.MIN_VALUE;
     }
 
     /** Notes that an earlier agent accepted a goal, although the state directory does not show it. */
     void adoptedEarlier() {
         tookOrders = true;
+    }
+
+    /** See {@link AgentCore#lastRenewalBefore}. */
+    void lastRenewalBefore(long nanos) {
+        if (!leaseHandedOver) {
+            crashedLeaseEndNanos = nanos + AgentLimits.nanos(limits.unansweredMillis());
+        }
     }
 
     /** True if the server takes commands. An open connection still works while the server refuses new connections. */
@@ -102,7 +114,11 @@ final class Fences {
 
     /** The fence for a restarted agent's open server that no leader has confirmed in time; null if none is due. */
     private Step.@Nullable Fence unanswered(Observation server, Hold hold, long nowNanos) {
-        boolean waited = nowNanos >= unansweredEndNanos;
+        // A server whose commits wait for replicas acknowledges nothing once those are sealed, so its leader gets the
+        // full time.
+        boolean commitsWait =
+                server.acknowledgersRequired() > 0 && traits.positionKind().acknowledgersLimit() > 0;
+        boolean waited = nowNanos >= unansweredEndNanos || (!commitsWait && nowNanos >= crashedLeaseEndNanos);
         // One that hangs may go on and write.
         boolean open = server.state() != ServerState.DEAD && (server.writable() || hold.leftOpen());
         return tookOrders && open && waited

@@ -207,6 +207,11 @@ public final class AgentNode implements AutoCloseable {
         });
     }
 
+    /** See {@link AgentCore#lastRenewalBefore}; the time is that of {@link Ticker#SYSTEM}. Any thread. */
+    void lastRenewalBefore(long nanos) {
+        loop.post(() -> core.lastRenewalBefore(nanos));
+    }
+
     /** The health answers for load balancers. */
     HealthAnswers health(Identity identity, Timing timing) {
         int staleMillis = Math.max(LEAST_STALE_MILLIS, 2 * timing.silenceMillis() + timing.hungMillis());

@@ -7,15 +7,18 @@ import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.http.HttpPort.Reply;
 import org.haarbiter.link.PortLimits;
 import org.haarbiter.link.RefusalsCollector;
 import org.haarbiter.link.Tls;
 import org.haarbiter.link.TlsCollector;
 import org.haarbiter.settings.SettingsException;
+import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,6 +47,11 @@ final class RunningAgent {
     RunningAgent(AgentSettings settings, ServiceUnit unit, Consumer<String> status) throws IOException {
         this.settings = settings;
         this.supervision = new Supervision(unit, settings.timing(), status);
+        // An earlier agent exited before this process started, up to one heartbeat after its last renewal.
+        long sinceRenewalMillis =
+                ProcessTable.ageMillis((int) ProcessHandle.current().pid())
+                        + settings.timing().heartbeatMillis();
+        long renewalNanos = Ticker.SYSTEM.nanos() - TimeUnit.MILLISECONDS.toNanos(sinceRenewalMillis);
         Tls tls = settings.tls() == null ? null : Tls.load(settings.tls());
         Engine engine = settings.server().open();
         try {
@@ -60,6 +68,7 @@ final class RunningAgent {
             engine.close();
             throw e;
         }
+        node.lastRenewalBefore(renewalNanos);
         try {
             openPorts(engine, tls);
         } catch (IOException e) {

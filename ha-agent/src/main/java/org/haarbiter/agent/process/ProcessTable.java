@@ -1,6 +1,7 @@
 package org.haarbiter.agent.process;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
@@ -80,6 +81,23 @@ public final class ProcessTable {
                 .map(line -> Integer.parseInt(line.substring(line.lastIndexOf('\t') + 1)))
                 .findFirst()
                 .orElse(pid);
+    }
+
+    /**
+     * The time since the process started, in ms with a resolution of 10 ms.
+     *
+     * @throws IOException if there is no such process
+     */
+    public static long ageMillis(int pid) throws IOException {
+        byte[] text = Files.readAllBytes(file(pid, "stat"));
+        ProcStat stat = new ProcStat();
+        if (!stat.read(ByteBuffer.wrap(text), text.length)) {
+            throw new IOException("cannot parse " + file(pid, "stat"));
+        }
+        String uptimeSeconds = Files.readString(Path.of("/proc/uptime")).split(" ", 2)[0];
+        long uptimeMillis = Math.round(Double.parseDouble(uptimeSeconds) * 1_000);
+        // A container may virtualize the uptime, but not the start time.
+        return Math.max(0, uptimeMillis - stat.startTicks() * ServerProcess.TICK_MILLIS);
     }
 
     static Path file(int pid, String name) {

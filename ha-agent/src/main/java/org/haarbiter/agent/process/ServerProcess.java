@@ -31,7 +31,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private static final int USER_TIME = 14;
     private static final int SYSTEM_TIME = 15;
     /** The length of the tick in which the kernel reports processor time to programs. It is the same on every machine. */
-    private static final int TICK_MILLIS = 10;
+    static final int TICK_MILLIS = 10;
 
     private static final String BOOT = bootId();
     private static final String LISTENING = "0A";

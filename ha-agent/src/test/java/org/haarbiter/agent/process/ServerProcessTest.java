@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -307,6 +308,13 @@ class ServerProcessTest {
             late++;
             assertThat(late).as("deaths in a row that were noticed late").isLessThan(5);
         }
+    }
+
+    @Test
+    void theAgeOfAProcessIncludesTheStartupOfItsJvm() throws Exception {
+        long jvmMillis = ManagementFactory.getRuntimeMXBean().getUptime();
+        assertThat(ProcessTable.ageMillis((int) ProcessHandle.current().pid()))
+                .isBetween(jvmMillis - 20, jvmMillis + 60_000);
     }
 
     /** Starts the script, or skips the test if Python is not installed. */

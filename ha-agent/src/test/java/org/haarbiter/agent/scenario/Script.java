@@ -38,7 +38,7 @@ final class Script {
     private static final long HEARTBEAT_NANOS = 100_000_000;
     private static final long NANOS_AT_START = 5_000_000_000L;
     private static final String VERBS = "agent, look, beat, answer, wait, suspended, done, shown, failed, died,"
-            + " position, health, patience, permitted, remembered, marker, peer-asks, ask-peers, peer-answers, stop";
+            + " position, health, patience, permitted, remembered, marker, renewed, peer-asks, ask-peers, peer-answers, stop";
 
     private static final Identity IDENTITY =
             new Identity("shop", "db1", "north", Server.address("db1"), new Endpoint("db1", 7401), true);
@@ -122,6 +122,10 @@ final class Script {
             case "marker" -> {
                 line.atMost(1);
                 mind.adoptedEarlier(Server.instance(line.number(line.argument(0, "process"), "a process number")));
+            }
+            case "renewed" -> {
+                line.atMost(1);
+                mind.lastRenewalBefore(nowNanos - line.number(line.argument(0, "age"), "milliseconds") * 1_000_000L);
             }
             case "peer-asks" -> peerAsks(line, mind);
             case "ask-peers" -> {
