@@ -33,11 +33,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import org.haarbiter.link.PortLimits;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
@@ -64,7 +63,6 @@ public final class AuthoritativeServer implements AutoCloseable {
     private static final int MAX_SENTENCE_LETTERS = 200;
 
     private final DnsServerSettings settings;
-    private volatile int tcpRestriction = Integer.MAX_VALUE;
     private final Supplier<StateAge> stateAge;
     private final Ticker ticker;
     private final DnsServerMetrics metrics = new DnsServerMetrics();
@@ -82,8 +80,7 @@ public final class AuthoritativeServer implements AutoCloseable {
     private final LongWay longWay;
     private final Shared shared = new Shared();
     private final List<Channel> channels = new ArrayList<>();
-    private final AtomicInteger connections = new AtomicInteger();
-    private final Map<InetAddress, Integer> connectionsByClient = new ConcurrentHashMap<>();
+    private final PortLimits tcpLimits;
     private volatile Catalog catalog;
 
     /** True once the server has started. This field and the next are guarded by this. */
@@ -105,6 +102,8 @@ public final class AuthoritativeServer implements AutoCloseable {
         this.stateAge = stateAge;
         this.ticker = ticker;
         this.epoll = epoll;
+        this.tcpLimits = new PortLimits(
+                "dns", settings.tcp().maxConnections(), settings.tcp().maxConnectionsPerClient());
         this.warnings = new Warnings(LOG, ticker);
         this.regions = new RegionNames(settings.regions());
         this.regionsFile = settings.regionsFile() == null ? null : new RegionsFile(settings.regionsFile(), regions);
@@ -228,13 +227,9 @@ public final class AuthoritativeServer implements AutoCloseable {
         channels.add(bound.channel());
     }
 
-    /** Accepts at most this many TCP connections from now on, even if the settings allow more. Any thread. */
-    public void restrictTcpConnections(int connections) {
-        tcpRestriction = connections;
-    }
-
-    private int maxTcpConnections() {
-        return Math.min(tcpRestriction, settings.tcp().maxConnections());
+    /** The limits of TCP connections. */
+    public PortLimits tcpLimits() {
+        return tcpLimits;
     }
 
     private void accept(Channel channel) {
@@ -242,24 +237,13 @@ public final class AuthoritativeServer implements AutoCloseable {
             channel.close(); // gone already
             return;
         }
-        int ofClient = connectionsByClient.merge(client.getAddress(), 1, Integer::sum);
-        int all = connections.incrementAndGet();
-        channel.closeFuture().addListener(closed -> {
-            connections.decrementAndGet();
-            connectionsByClient.computeIfPresent(
-                    client.getAddress(), (address, count) -> count == 1 ? null : count - 1);
-        });
-        if (all > maxTcpConnections() || ofClient > settings.tcp().maxConnectionsPerClient()) {
+        String address = client.getAddress().getHostAddress();
+        if (!tcpLimits.opened(address, ticker.nanos())) {
             metrics.tcpRefused.increment();
-            warnings.warn(
-                    Warnings.Kind.REFUSED_CONNECTION,
-                    () -> "TCP connection of " + client + " refused: " + all + " are open (max-connections "
-                            + maxTcpConnections() + "), " + ofClient
-                            + " of this client (max-connections-per-client "
-                            + settings.tcp().maxConnectionsPerClient() + ")");
             channel.close();
             return;
         }
+        channel.closeFuture().addListener(closed -> tcpLimits.closed(address));
         PerThread own = shared.perThread.get();
         channel.pipeline()
                 .addLast(new LengthFieldBasedFrameDecoder(2 + TcpHandler.MAX_QUERY_BYTES, 0, 2, 0, 2))
@@ -371,7 +355,7 @@ public final class AuthoritativeServer implements AutoCloseable {
 
     /** How many TCP connections are open. */
     public int connections() {
-        return connections.get();
+        return tcpLimits.connections();
     }
 
     /** The problem with the regions file that keeps an older version in force; empty if there is none. */

@@ -16,7 +16,6 @@ final class Warnings {
         REFUSED_TRANSFER,
         BAD_SIGNATURE,
         FAILED_TRANSFER,
-        REFUSED_CONNECTION,
         SEND_FAILURE,
         OVERLOAD,
         NOTIFY,

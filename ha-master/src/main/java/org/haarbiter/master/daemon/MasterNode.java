@@ -303,7 +303,7 @@ public final class MasterNode implements AutoCloseable {
             sentinel.start();
         }
         if (ownDns != null) {
-            ownDns.server().restrictTcpConnections(descriptors.smallPortConnections());
+            ownDns.server().tcpLimits().restrictTo(descriptors.smallPortConnections());
             ownDns.start();
         }
         Endpoint address = settings.own().admin();
