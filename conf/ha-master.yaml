@@ -15,6 +15,10 @@ masters:                            # every voting member, the same on each: 1, 
 
 data-directory: /var/lib/ha-arbiter/master/raft
 audit-file: /var/lib/ha-arbiter/master/switches.jsonl
+# backup:                           # scheduled backups of the masters' state; copy them to another host (docs/masters.md)
+#   directory: /var/lib/ha-arbiter/master/raft-backups
+#   interval-seconds: 3600          # 0 turns them off
+#   keep: 48
 
 durability: lossless                # lossless | bounded | available; of groups that are adopted from now on ('hactl group set' for others)
 # on-no-acknowledger: wait          # lossless, and nobody is left to acknowledge: wait | degrade (writes go on, no automatic switch) | block

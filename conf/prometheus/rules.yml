@@ -185,6 +185,14 @@ groups:
           summary: "Master {{ $labels.instance }} can't write its switch log"
           description: "Its disk is full, or the file's permissions are wrong. Nothing is lost: the log keeps the newest entries and they are written once it can be. 'hactl status' names the file."
           runbook_url: "docs/troubleshooting.md#audit_log_unwritable"
+      - alert: ArbiterBackupFailing
+        expr: max by (code) (ha_problems{code=~"BACKUP_FAILED|BACKUP_OVERDUE"}) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "A master has missed its scheduled backup"
+          description: "'hactl status' names the master and the cause."
+          runbook_url: "docs/troubleshooting.md#backup_failed"
       - alert: ArbiterDnsPending
         expr: max by (group) (ha_dns_pending) == 1
         for: 10s

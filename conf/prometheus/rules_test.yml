@@ -530,6 +530,27 @@ tests:
       - eval_time: 4m
         alertname: ArbiterAuditFailing
         exp_alerts: []
+  - name: ArbiterBackupFailing fires
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="", code="BACKUP_OVERDUE", severity="warning", instance="m1"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterBackupFailing
+        exp_alerts:
+          - exp_labels: {code: "BACKUP_OVERDUE", severity: "warning"}
+            exp_annotations:
+              summary: "A master has missed its scheduled backup"
+              description: "'hactl status' names the master and the cause."
+              runbook_url: "docs/troubleshooting.md#backup_failed"
+  - name: ArbiterBackupFailing is quiet
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="", code="MASTER_COUNT_EVEN", severity="warning", instance="m1"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterBackupFailing
+        exp_alerts: []
   - name: ArbiterDnsPending fires
     interval: 10s
     input_series:

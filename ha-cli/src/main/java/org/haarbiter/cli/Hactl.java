@@ -81,6 +81,7 @@ public final class Hactl implements Runnable {
             EvacuateCommand.class,
             ReturnCommand.class,
             MasterCommand.class,
+            BackupCommand.class,
             CompletionCommand.class);
 
     /** How answers are written. */

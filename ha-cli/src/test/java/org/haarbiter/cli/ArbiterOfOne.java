@@ -16,6 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.haarbiter.admin.Act;
 import org.haarbiter.admin.Acts;
+import org.haarbiter.admin.Backup;
 import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.DnsView;
 import org.haarbiter.admin.EndpointGroupView;
@@ -42,6 +43,7 @@ import org.haarbiter.master.admin.MasterFacts;
 import org.haarbiter.master.admin.Requests;
 import org.haarbiter.master.admin.SiteReading;
 import org.haarbiter.master.admin.Views;
+import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.Blocking;
@@ -491,6 +493,14 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                 local,
                 () -> Views.report(
                         state.recent(), state, facts(), group, site, sinceWallMillis, System.currentTimeMillis()));
+    }
+
+    @Override
+    public CompletableFuture<Backup> backup(boolean local) {
+        return answer(local, () -> {
+            ClusterState state = arbiter.state();
+            return Backup.of("test", state.recent().size(), 0, state.groups().size(), new StateCodec().state(state));
+        });
     }
 
     @Override

@@ -140,6 +140,16 @@ class HactlAccessTest {
 
     /** Netty quotes what isn't TLS in hexadecimal, which anybody reads back. */
     @Test
+    void onlyAnAdminTakesABackup() throws Exception {
+        Path file = directory.resolve("backup.json");
+        assertThat(as(wendy, "backup", file.toString()).code()).isEqualTo(ExitCode.NOT_ALLOWED);
+        assertThat(byToken(TOKEN, "backup", file.toString()).code()).isEqualTo(ExitCode.NOT_ALLOWED);
+        assertThat(file).doesNotExist();
+        assertThat(as(boss, "backup", file.toString()).code()).isZero();
+        assertThat(file).isNotEmptyFile();
+    }
+
+    @Test
     void aTokenThatIsSentInTheClearStandsInNoLog() throws Exception {
         BlockingQueue<String> lines = new LinkedBlockingQueue<>();
         Logger log = Logger.getLogger(PortLimits.class.getName());

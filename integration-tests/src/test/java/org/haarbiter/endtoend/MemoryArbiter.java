@@ -99,7 +99,11 @@ final class MemoryArbiter implements AutoCloseable {
                 name,
                 addresses,
                 false,
-                new MasterSettings.Storage(home.resolve("raft"), home.resolve("switches.jsonl"), 1_000),
+                new MasterSettings.Storage(
+                        home.resolve("raft"),
+                        home.resolve("switches.jsonl"),
+                        1_000,
+                        new MasterSettings.Backups(home.resolve("backups"), 0, 1)),
                 timing,
                 new MasterSettings.Decisions(
                         Policies.of(Policy.LOSSLESS),

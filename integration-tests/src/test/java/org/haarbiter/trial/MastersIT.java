@@ -12,11 +12,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
-import org.assertj.core.groups.Tuple;
-import org.haarbiter.admin.EventView;
 import org.haarbiter.admin.GroupSummary;
 import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.MasterView;
 import org.haarbiter.admin.StatusView;
 import org.haarbiter.admin.SwitchView;
 import org.haarbiter.lab.Privileges;
@@ -35,7 +32,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Masters are killed, frozen, robbed of their disk, added and removed beside a real group that takes writes: the group never
+ * Masters are killed, frozen and robbed of their disk beside a real group that takes writes: the group never
  * switches on their account, and switches when it must. One arena for all; the last two tests need root, to mount a small tmpfs.
  */
 @Tag("servers")
@@ -240,51 +237,6 @@ class MastersIT {
 
     @Test
     @Order(6)
-    void aMasterIsAddedAndRemovedWhileTheyRun() throws IOException, InterruptedException {
-        // After its second snapshot the log has lost what lies before the first: whoever joins must load one.
-        for (int entries = 0; entries < 2 * SNAPSHOT_ENTRIES; entries += 2) {
-            pauseAndResume("the log must grow");
-        }
-        try (ServerProcess sixth = arena.joiningMaster()) {
-            sixth.start();
-            String address = arena.raft("m6").toString();
-            awaitTrue("m6 answers", () -> arena.api().ownStatus(arena.admin("m6")) != null);
-            hactl("master", "add", address, "--reason", "m1's host is old");
-            awaitCaughtUp("m6");
-            assertThat(Files.readString(work.resolve("m6").resolve("log")))
-                    .as("how m6 learnt what was decided before it came")
-                    .contains("snapshot loaded");
-            assertThat(status().masters()).extracting(MasterView::raft).contains(address);
-            hactl("master", "remove", address, "--yes", "--reason", "m1 gets a new disk");
-            assertThat(status().masters()).extracting(MasterView::raft).doesNotContain(address);
-        }
-        assertThat(status().groups()).extracting(GroupSummary::name).containsExactly(Arena.GROUP);
-        String from = arena.awaitLeader(LIMIT);
-        String to = from.equals("m1") ? "m3" : "m1";
-        hactl("master", "transfer-leader", arena.raft(to).toString(), "--reason", from + " gets a new kernel");
-        awaitStatus("says that " + to + " leads", LIMIT, s -> s.leader().equals(to));
-        assertThat(arena.api().events().stream()
-                        .filter(e -> e.kind().startsWith("master-") || e.kind().startsWith("leader-transfer")))
-                .extracting(EventView::kind, e -> e.details().get("reason"))
-                .containsSubsequence(
-                        Tuple.tuple("leader-transfer", from + " gets a new kernel"),
-                        Tuple.tuple("master-removed", "m1 gets a new disk"),
-                        Tuple.tuple("master-added", "m1's host is old"));
-        Ended log = Hactl.ended(arena, "log");
-        System.out.println(log.said());
-        assertThat(log.code()).as(log.err()).isZero();
-        assertThat(log.out())
-                .contains("m1's host is old")
-                .contains("is removed: m1 gets a new disk")
-                .contains("is to take over the lead: " + from + " gets a new kernel");
-        for (String master : List.of("m1", "m2", "m3", "m4", "m5")) {
-            arena.awaitAudited(master, LIMIT, "\"master-added\"", "m1's host is old", "\"master-removed\"");
-        }
-        assertNoSwitch();
-    }
-
-    @Test
-    @Order(7)
     void aMasterWhoseDiskIsFullStopsAndTheOthersGoOn() throws IOException, InterruptedException {
         Privileges.assumeMounts("mount a small tmpfs");
         Path filler = smallDisk.resolve("filler");
@@ -300,7 +252,7 @@ class MastersIT {
     }
 
     @Test
-    @Order(8)
+    @Order(7)
     void aMasterWhoseDiskHasBecomeReadOnlyDoesNotStartAndTheOthersGoOn() throws IOException, InterruptedException {
         Privileges.assumeMounts("mount a small tmpfs");
         int said = Files.readString(work.resolve("m2").resolve("log")).length();

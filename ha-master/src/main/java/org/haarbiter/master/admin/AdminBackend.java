@@ -2,6 +2,7 @@ package org.haarbiter.master.admin;
 
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.admin.Act;
+import org.haarbiter.admin.Backup;
 import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.DnsView;
 import org.haarbiter.admin.EndpointGroupView;
@@ -70,6 +71,9 @@ public interface AdminBackend {
 
     /** The masters. */
     CompletableFuture<MastersView> masters(boolean local);
+
+    /** A consistent copy of the replicated state. Unless {@code local} is true, it has every entry that was committed before the call. */
+    CompletableFuture<Backup> backup(boolean local);
 
     /**
      * Carries out a manual act. The request is well-formed: it has a known action, a reason, a caller, and a group or member if the

@@ -118,6 +118,7 @@ public final class AdminServer implements AutoCloseable {
             Map.entry("GET /v1/masters", "the masters"),
             Map.entry("GET /v1/masters/NAME", "the masters, as that master sees them"),
             Map.entry("GET /v1/clusters/NAME", "the status of another cluster of console.clusters"),
+            Map.entry("GET /v1/backup", "a backup of the masters' state; needs the role admin"),
             Map.entry("GET /v1/me", "who asks, and the role"),
             Map.entry("POST /v1/plans", "the answer that an act would get now; nothing is done"),
             Map.entry("GET /console/", "the console, for browsers"),
@@ -269,14 +270,14 @@ public final class AdminServer implements AutoCloseable {
         if (parts.equals(List.of("metrics")) && access.openMetrics()) {
             checkHost(request);
         } else if (parts.size() != 1 || !List.of("health", "leader").contains(parts.get(0))) {
-            Access.require(caller(request), Role.VIEWER, path);
+            Access.require(caller(request), parts.equals(List.of("v1", "backup")) ? Role.ADMIN : Role.VIEWER, path);
         }
         boolean known = switch (parts.size()) {
             case 0 -> true;
             case 1 -> List.of("metrics", "health", "leader").contains(parts.get(0));
             case 2 ->
                 parts.get(0).equals("v1")
-                        && List.of("status", "masters", "log", "report", "dns", "endpoints", "me")
+                        && List.of("status", "masters", "log", "report", "dns", "endpoints", "me", "backup")
                                 .contains(parts.get(1));
             case 3 ->
                 parts.get(0).equals("v1")
@@ -385,6 +386,10 @@ public final class AdminServer implements AutoCloseable {
                             new AdminBackend.PlanQuery(parts.get(2), kind.equals("failover"), query.get("to")))));
         }
         checkKnown(query, List.of("local"));
+        if (parts.get(1).equals("backup")) {
+            LOG.info("a backup is requested from {}", request.from());
+            return json(200, await(backend.backup(local)));
+        }
         if (parts.get(1).equals("endpoints")) {
             return json(
                     200,

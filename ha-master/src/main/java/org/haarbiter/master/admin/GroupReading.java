@@ -134,6 +134,11 @@ final class GroupReading {
                 }
             }
         }
+        if (facts.masters().size() == 1) {
+            // The agent reaches the only voter, so the masters that it does not reach can never lead.
+            problems.replaceAll(problem ->
+                    problem.code() == ProblemCode.MASTER_LINK_DOWN ? problem.withSeverity(Severity.INFO) : problem);
+        }
         // The state is decided before the remaining problems are added: they concern the next failover of a group that
         // is healthy.
         this.state = state(problems.stream().anyMatch(problem -> problem.severity() != Severity.INFO));

@@ -18,6 +18,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.admin.Act;
 import org.haarbiter.admin.Acts;
+import org.haarbiter.admin.Backup;
 import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.DnsView;
 import org.haarbiter.admin.EndpointGroupView;
@@ -361,6 +362,16 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<MastersView> masters(boolean local) {
         return ask(local, (arbiter, facts, now, wall) -> Views.masters(facts));
+    }
+
+    @Override
+    public CompletableFuture<Backup> backup(boolean local) {
+        if (!local && !leading()) {
+            return CompletableFuture.failedFuture(notLeader(node.log().leader()));
+        }
+        CompletableFuture<Backup> answer = new CompletableFuture<>();
+        node.backup(local).whenComplete((backup, failure) -> finish(answer, backup, failure));
+        return answer;
     }
 
     @Override

@@ -2,7 +2,9 @@ package org.haarbiter.master.daemon;
 
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.haarbiter.dns.DnsProvider;
@@ -23,10 +25,20 @@ import org.slf4j.LoggerFactory;
 public final class MasterMain {
     private static final String USAGE = """
             usage: ha-master --config FILE [--check]
+                   ha-master restore --config FILE [--check] BACKUP
+                   ha-master recover --config FILE [--check]
+                   ha-master reset --config FILE
 
               --config FILE   the settings; every key: docs/configuration.md
               --check         check the settings and the data directory's format version, and end
+
+            For a stopped master, by the runbooks in docs/masters.md. The previous log is moved aside, never deleted.
+              restore         start a new generation of the arbiter cluster from a backup; --check only verifies the backup
+              recover         start a new generation from this master's log, as the only voter; --check only prints the log's end
+              reset           empty this master's log, so that it can join the others
             """;
+
+    private static final List<String> OFFLINE_COMMANDS = List.of("restore", "recover", "reset");
 
     private MasterMain() {}
 
@@ -34,11 +46,15 @@ public final class MasterMain {
     public static void main(String[] arguments) throws InterruptedException {
         Path file = null;
         boolean check = false;
-        for (int i = 0; i < arguments.length; i++) {
+        String command = arguments.length > 0 && OFFLINE_COMMANDS.contains(arguments[0]) ? arguments[0] : "";
+        Path backup = null;
+        for (int i = command.isEmpty() ? 0 : 1; i < arguments.length; i++) {
             if (arguments[i].equals("--config") && i + 1 < arguments.length) {
                 file = Path.of(arguments[++i]);
-            } else if (arguments[i].equals("--check")) {
+            } else if (arguments[i].equals("--check") && !command.equals("reset")) {
                 check = true;
+            } else if (command.equals("restore") && backup == null && !arguments[i].startsWith("-")) {
+                backup = Path.of(arguments[i]);
             } else if (arguments[i].equals("--help") || arguments[i].equals("-h")) {
                 System.out.print(USAGE);
                 return;
@@ -52,6 +68,10 @@ public final class MasterMain {
             System.exit(2);
             return;
         }
+        if (command.equals("restore") && backup == null) {
+            System.err.print("ha-master: BACKUP is missing\n" + USAGE);
+            System.exit(2);
+        }
         Logging.configure();
         MasterSettings settings;
         try {
@@ -63,6 +83,9 @@ public final class MasterMain {
             System.err.println(e.getMessage());
             System.exit(2);
             return;
+        }
+        if (!command.isEmpty()) {
+            System.exit(runOffline(settings, command, backup, check));
         }
         try {
             // Before the audit file and the DNS provider are opened: a master of the wrong release must change nothing.
@@ -76,6 +99,26 @@ public final class MasterMain {
             return;
         }
         System.exit(run(settings));
+    }
+
+    private static int runOffline(MasterSettings settings, String command, @Nullable Path backup, boolean check) {
+        String operator = System.getenv().getOrDefault("SUDO_USER", System.getProperty("user.name"));
+        DisasterRecovery recovery = new DisasterRecovery(settings, operator, System.out);
+        try {
+            if (backup != null) {
+                recovery.restore(backup, check);
+            } else if (command.equals("recover")) {
+                recovery.recover(check);
+            } else {
+                recovery.reset();
+            }
+            return 0;
+        } catch (RaftStartException | SettingsException | IOException e) {
+            // The message of a file system error may be only the path.
+            System.err.println(
+                    "ha-master " + command + ": " + (e instanceof FileSystemException ? e.toString() : e.getMessage()));
+            return 1;
+        }
     }
 
     private static int run(MasterSettings settings) throws InterruptedException {

@@ -50,6 +50,7 @@ final class MasterMetrics {
     private final Gauge writable;
     private final Gauge candidates;
     private final Gauge auditFailing;
+    private final Gauge newestBackup;
     private final Gauge unheard;
     private final Gauge doubting;
     private final Gauge waiting;
@@ -95,6 +96,10 @@ final class MasterMetrics {
                 .register(registry);
         auditFailing = Gauge.build(
                         "ha_audit_failing", "1 while the file of the switch log can't be written, otherwise 0")
+                .register(registry);
+        newestBackup = Gauge.build(
+                        "ha_backup_timestamp_seconds",
+                        "Unix time of this master's newest scheduled backup; 0 if there is none, and in the first minute")
                 .register(registry);
         dnsPending = Gauge.build(
                         "ha_dns_pending",
@@ -183,6 +188,11 @@ final class MasterMetrics {
             doubting.set(0);
             waiting.set(0);
         }
+    }
+
+    /** Sets the time of the newest scheduled backup. Any thread. */
+    void newestBackup(long unixSeconds) {
+        newestBackup.set((double) unixSeconds);
     }
 
     /** An entry was applied; {@code leads} keeps a restart's second reading of the log out of the counters. */

@@ -1,6 +1,7 @@
 package org.haarbiter.master.daemon;
 
 import io.netty.util.NetUtil;
+import io.netty.util.concurrent.DefaultThreadFactory;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,12 +20,15 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.haarbiter.admin.Backup;
 import org.haarbiter.admin.CommandResult;
 import org.haarbiter.admin.MastersView;
 import org.haarbiter.dns.DnsProvider;
@@ -55,6 +59,7 @@ import org.haarbiter.master.core.hearing.Hooks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Testimony;
 import org.haarbiter.master.core.hearing.Testimony.MemberName;
+import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Entry;
@@ -123,6 +128,12 @@ public final class MasterNode implements AutoCloseable {
     private final MasterLoop loop;
     private final JraftNode log;
     private final MasterChanges changes;
+    private final BackupScheduler backups;
+
+    /** Encodes backups, one at a time: that takes up to a second and much memory. */
+    private final ExecutorService backupEncoder =
+            Executors.newSingleThreadExecutor(new DefaultThreadFactory("backup-encoder", true));
+
     private final PeerProblemPoller peerProblems;
     private final LinkServer agents;
     private final DescriptorBudget descriptors;
@@ -221,6 +232,8 @@ public final class MasterNode implements AutoCloseable {
         this.log = new JraftNode(raftSettings(settings, tls), loop);
         this.peerProblems = new PeerProblemPoller(log, settings::nameOf);
         this.changes = new MasterChanges(settings, loop, log);
+        this.backups = new BackupScheduler(
+                settings.storage().backups(), () -> backup(false), metrics::newestBackup, Ticker.SYSTEM);
         OwnZone own = names == null ? null : names.own();
         this.ownDns = own == null || wantedNames == null
                 ? null
@@ -263,7 +276,7 @@ public final class MasterNode implements AutoCloseable {
         return ports;
     }
 
-    private static RaftSettings raftSettings(MasterSettings settings, @Nullable Tls tls) {
+    static RaftSettings raftSettings(MasterSettings settings, @Nullable Tls tls) {
         int election = Math.max(300, settings.timing().electionTimeoutMillis());
         RaftSettings raft = RaftSettings.of(
                         settings.clusterId(),
@@ -299,6 +312,7 @@ public final class MasterNode implements AutoCloseable {
         log.start();
         loop.attach(log, new OtherMasters());
         agents.start();
+        backups.start();
         if (sentinel != null) {
             sentinel.start();
         }
@@ -367,6 +381,27 @@ public final class MasterNode implements AutoCloseable {
     /** Completes once the loop has seen all that was committed before. */
     private CompletableFuture<Void> everythingApplied() {
         return log.catchUp().thenCompose(nothing -> loop.ask(Arbiter::leading)).thenApply(leading -> null);
+    }
+
+    /**
+     * Makes a backup without involving the decision thread: the state is immutable. Any thread.
+     *
+     * @param local true for the state as this master has it. Otherwise the backup has all that is committed, and fails without a quorum
+     */
+    CompletableFuture<Backup> backup(boolean local) {
+        CompletableFuture<Void> current = local ? CompletableFuture.completedFuture(null) : log.catchUp();
+        return current.thenApplyAsync(
+                nothing -> {
+                    ClusterState state = loop.state();
+                    List<AuditEvent> events = state.recent();
+                    return Backup.of(
+                            settings.clusterId(),
+                            events.isEmpty() ? 0 : events.get(events.size() - 1).index(),
+                            System.currentTimeMillis(),
+                            state.groups().size(),
+                            codec.state(state));
+                },
+                backupEncoder);
     }
 
     private StateAge stateAge() {
@@ -552,7 +587,13 @@ public final class MasterNode implements AutoCloseable {
     /** This master's own problems, with its name as their subject; empty if there are none. Any thread. */
     List<Problem> problems() {
         List<Problem> problems = new ArrayList<>();
-        Stream.of(audit.problem(), access.problem(), descriptors.problem(), log.diskProblem(), log.emptyLogProblem())
+        Stream.of(
+                        audit.problem(),
+                        access.problem(),
+                        descriptors.problem(),
+                        log.diskProblem(),
+                        log.emptyLogProblem(),
+                        backups.problem())
                 .filter(Objects::nonNull)
                 .forEach(problems::add);
         TlsRenewal looking = renewal;
@@ -567,10 +608,14 @@ public final class MasterNode implements AutoCloseable {
         return problems;
     }
 
-    /** The problems by which this master may drop out of the quorum, as it reports them to the leader. Any thread; does not block. */
+    /** The problems that this master reports to the leader: by them it may drop out of the quorum, or has no backups. Any thread; does not block. */
     private List<Problem> quorumProblems() {
         TlsRenewal certificates = renewal;
-        return Stream.of(log.diskProblem(), descriptors.problem(), certificates == null ? null : certificates.expiry())
+        return Stream.of(
+                        log.diskProblem(),
+                        descriptors.problem(),
+                        backups.problem(),
+                        certificates == null ? null : certificates.expiry())
                 .filter(Objects::nonNull)
                 .toList();
     }
@@ -580,6 +625,14 @@ public final class MasterNode implements AutoCloseable {
         List<Problem> problems = new ArrayList<>(problems());
         if (settings.own().raft().equals(log.leader())) {
             problems.addAll(peerProblems.problems());
+            if (settings.masters().size() > 1 && log.members().size() == 1) {
+                problems.add(Problem.warning(
+                                ProblemCode.SINGLE_VOTER,
+                                "This master is the only voter, but its settings list "
+                                        + settings.masters().size() + " masters.",
+                                "Add the others with 'hactl master add'.")
+                        .about(settings.name()));
+            }
         }
         return problems;
     }
@@ -921,6 +974,8 @@ public final class MasterNode implements AutoCloseable {
         if (backend != null) {
             backend.close();
         }
+        backups.close();
+        backupEncoder.shutdownNow();
         agents.close();
         if (hooks != null) {
             hooks.close();

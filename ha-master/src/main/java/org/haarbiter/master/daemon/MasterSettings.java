@@ -93,8 +93,18 @@ public record MasterSettings(
      * @param dataDirectory the directory of the Raft log and its snapshots
      * @param auditFile the switch log as JSON lines
      * @param snapshotEveryEntries how many entries make a snapshot due
+     * @param backups the scheduled backups
      */
-    public record Storage(Path dataDirectory, Path auditFile, int snapshotEveryEntries) {}
+    public record Storage(Path dataDirectory, Path auditFile, int snapshotEveryEntries, Backups backups) {}
+
+    /**
+     * The settings of the scheduled backups.
+     *
+     * @param directory where this master writes them; created if it is missing
+     * @param intervalSeconds the time between two backups; 0 for no backups
+     * @param keep the number of backups that are kept, at least 1
+     */
+    public record Backups(Path directory, int intervalSeconds, int keep) {}
 
     /**
      * The settings that the rules go by, beside the timing.
@@ -288,7 +298,8 @@ public record MasterSettings(
                 new Storage(
                         dataDirectory,
                         root.path("audit-file"),
-                        root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000)),
+                        root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000),
+                        backups(root.section("backup"), dataDirectory)),
                 timing,
                 new Decisions(
                         policies(root, timing),
@@ -305,6 +316,13 @@ public record MasterSettings(
                         access(access, tls.given(), masters.get(name))),
                 hooks(root.section("hooks")),
                 ConsoleSettings.read(root.section("console")));
+    }
+
+    private static Backups backups(Section section, Path dataDirectory) {
+        return new Backups(
+                section.has("directory") ? section.path("directory") : Path.of(dataDirectory.normalize() + "-backups"),
+                section.intAt("interval-seconds", 3_600, 0, 604_800),
+                section.intAt("keep", 48, 1, 10_000));
     }
 
     private static @Nullable HookSettings hooks(Section section) {

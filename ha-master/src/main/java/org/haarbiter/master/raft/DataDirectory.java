@@ -15,6 +15,9 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -30,8 +33,14 @@ import org.rocksdb.NativeLibraryLoader;
  */
 final class DataDirectory implements AutoCloseable {
     private static final String IDENTITY = "identity";
+    private static final String GENERATION = "generation";
+    private static final String SUPERSEDED = "superseded";
+    private static final String LOG = "log";
     private static final String LOCK = "lock";
     private static final String PROBE = "write-probe";
+
+    static final String VOTES = "votes";
+    static final String SNAPSHOTS = "snapshots";
 
     /** The first line of the identity file. */
     private static final Pattern FORMAT_LINE = Pattern.compile("format ([0-9]{1,9})\n");
@@ -62,6 +71,25 @@ final class DataDirectory implements AutoCloseable {
     static DataDirectory open(RaftSettings settings) throws RaftStartException {
         Path path = settings.dataDirectory().toAbsolutePath();
         checkFormatVersion(path);
+        DataDirectory directory = lock(path);
+        try {
+            directory.claim(settings);
+            return directory;
+        } catch (IOException e) {
+            closeAfter(e, directory::close);
+            throw unwritable(path, e);
+        } catch (RaftStartException e) {
+            closeAfter(e, directory::close);
+            throw e;
+        }
+    }
+
+    /**
+     * Locks the directory whatever it holds, making it if it is missing.
+     *
+     * @throws RaftStartException if it cannot be written or is in use
+     */
+    static DataDirectory lock(Path path) throws RaftStartException {
         try {
             Files.createDirectories(path, OWNER_ONLY);
             OwnerOnlyFile.closeToOthers(path);
@@ -86,21 +114,20 @@ final class DataDirectory implements AutoCloseable {
             probeFile = new RandomAccessFile(path.resolve(PROBE).toFile(), "rw");
             DataDirectory directory = new DataDirectory(path, lockFile, lock, probeFile);
             directory.probe();
-            directory.claim(settings);
             return directory;
         } catch (IOException e) {
-            RaftStartException failure = new RaftStartException(
-                    "raft log: the data directory " + path + " can't be written (" + e
-                            + "): the disk is full or read-only, or the files belong to another user; correct that and start again",
-                    e);
+            RaftStartException failure = unwritable(path, e);
             closeAfter(failure, probeFile);
             closeAfter(failure, lockFile);
             throw failure;
-        } catch (RaftStartException e) {
-            closeAfter(e, probeFile);
-            closeAfter(e, lockFile);
-            throw e;
         }
+    }
+
+    private static RaftStartException unwritable(Path path, IOException cause) {
+        return new RaftStartException(
+                "raft log: the data directory " + path + " can't be written (" + cause
+                        + "): the disk is full or read-only, or the files belong to another user; correct that and start again",
+                cause);
     }
 
     /**
@@ -150,15 +177,15 @@ final class DataDirectory implements AutoCloseable {
     }
 
     Path log() {
-        return path.resolve("log");
+        return path.resolve(LOG);
     }
 
     Path votes() {
-        return path.resolve("votes");
+        return path.resolve(VOTES);
     }
 
     Path snapshots() {
-        return path.resolve("snapshots");
+        return path.resolve(SNAPSHOTS);
     }
 
     /**
@@ -192,7 +219,11 @@ final class DataDirectory implements AutoCloseable {
     }
 
     private void claim(RaftSettings settings) throws IOException, RaftStartException {
-        String wanted = "cluster " + settings.clusterId() + "\nmember " + settings.self() + "\n";
+        if (Files.exists(path.resolve(SUPERSEDED))) {
+            throw new RaftStartException(
+                    Files.readString(path.resolve(SUPERSEDED)).strip(), null);
+        }
+        String wanted = owner(settings);
         Path file = path.resolve(IDENTITY);
         if (Files.exists(file)) {
             String found = FORMAT_LINE.matcher(Files.readString(file)).replaceFirst("");
@@ -200,7 +231,8 @@ final class DataDirectory implements AutoCloseable {
                 throw new RaftStartException(
                         "raft log: the data directory " + path + " belongs to '" + oneLine(found) + "' (must be '"
                                 + oneLine(wanted)
-                                + "'); correct the settings, or remove this member from the cluster and add it again with an empty directory",
+                                + "'); correct the settings, or remove this member from the cluster and add it again with an empty directory."
+                                + " If all masters have new addresses, see 'ha-master recover'",
                         null);
             }
             return;
@@ -212,16 +244,100 @@ final class DataDirectory implements AutoCloseable {
                             + " with an empty directory",
                     null);
         }
-        Path draft = path.resolve(IDENTITY + ".new");
+        writeIdentity(settings);
+    }
+
+    private static String owner(RaftSettings settings) {
+        return "cluster " + settings.clusterId() + "\nmember " + settings.self() + "\n";
+    }
+
+    private void writeIdentity(RaftSettings settings) throws IOException {
+        writeDurably(IDENTITY, "format " + FormatVersion.CURRENT + "\n" + owner(settings));
+    }
+
+    /** Whether the directory has been used by a master of this arbiter cluster, at any address. */
+    boolean belongsTo(String clusterId) throws IOException {
+        return isInitialized(path) && Files.readAllLines(path.resolve(IDENTITY)).contains("cluster " + clusterId);
+    }
+
+    /**
+     * The generation of the log; see {@link GenerationGuard}.
+     *
+     * @throws RaftStartException if its file is damaged
+     */
+    long generation() throws RaftStartException {
+        Path file = path.resolve(GENERATION);
+        try {
+            return Files.exists(file) ? Long.parseLong(Files.readString(file).strip()) : 0;
+        } catch (IOException | NumberFormatException e) {
+            throw new RaftStartException(
+                    "raft log: " + file + " must hold a number (" + e
+                            + "). Run 'ha-master reset' and add this master again.",
+                    e);
+        }
+    }
+
+    void storeGeneration(long generation) throws IOException {
+        writeDurably(GENERATION, generation + "\n");
+    }
+
+    /** Makes every later {@link #open} fail with this message, until the contents are moved aside. */
+    void markSuperseded(String message) throws IOException {
+        writeDurably(SUPERSEDED, message + "\n");
+    }
+
+    /** Creates an empty subdirectory. It is inside the data directory, which may be a mount point, so that a rename reaches it. */
+    Path newSubdirectory(String prefix) throws IOException {
+        return Files.createTempDirectory(path, prefix);
+    }
+
+    /**
+     * Moves the log and all that belongs to it into a new subdirectory. The identity goes first, so that a master rejects what an
+     * interrupted call leaves behind.
+     *
+     * @return the subdirectory; null if there was nothing to move
+     */
+    @Nullable
+    Path moveAside() throws IOException {
+        List<String> present = Stream.of(IDENTITY, GENERATION, SUPERSEDED, LOG, VOTES, SNAPSHOTS)
+                .filter(name -> Files.exists(path.resolve(name)))
+                .toList();
+        if (present.isEmpty()) {
+            return null;
+        }
+        Path aside = newSubdirectory("replaced-" + LocalDate.now(ZoneOffset.UTC) + "-");
+        for (String name : present) {
+            Files.move(path.resolve(name), aside.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+        }
+        sync(aside);
+        sync(path);
+        return aside;
+    }
+
+    /** Takes the votes and snapshots from a subdirectory, after {@link #moveAside}. The identity comes last, for the same reason. */
+    void install(Path staged, long generation, RaftSettings settings) throws IOException {
+        for (String name : List.of(SNAPSHOTS, VOTES)) {
+            Files.move(staged.resolve(name), path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+        }
+        Files.delete(staged);
+        storeGeneration(generation);
+        writeIdentity(settings);
+    }
+
+    private void writeDurably(String name, String text) throws IOException {
+        Path draft = path.resolve(name + ".new");
         try (FileChannel channel = FileChannel.open(
                 draft, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            String identity = "format " + FormatVersion.CURRENT + "\n" + wanted;
-            writeAll(channel, ByteBuffer.wrap(identity.getBytes(StandardCharsets.UTF_8)));
+            writeAll(channel, ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
             channel.force(true);
         }
-        Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
-        try (FileChannel directory = FileChannel.open(path, StandardOpenOption.READ)) {
-            directory.force(true);
+        Files.move(draft, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+        sync(path);
+    }
+
+    private static void sync(Path directory) throws IOException {
+        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+            channel.force(true);
         }
     }
 

@@ -10,10 +10,8 @@ import com.alipay.sofa.jraft.entity.LeaderChangeContext;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
-import com.alipay.sofa.jraft.error.RemotingException;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
-import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.RaftRpcServerFactory;
 import com.alipay.sofa.jraft.util.Utils;
 import com.alipay.sofa.jraft.util.concurrent.DefaultFixedThreadsExecutorGroupFactory;
@@ -27,6 +25,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
@@ -42,6 +41,8 @@ import org.haarbiter.link.PortLimits;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.wire.EndpointsAnswer;
 import org.haarbiter.wire.EndpointsRequest;
+import org.haarbiter.wire.GenerationAnswer;
+import org.haarbiter.wire.GenerationRequest;
 import org.haarbiter.wire.HearingAnswer;
 import org.haarbiter.wire.HearingRequest;
 import org.haarbiter.wire.LastIndexAnswer;
@@ -88,6 +89,7 @@ public final class JraftNode implements ReplicatedLog {
     private final LogListener listener;
     private final PeerTransport transport;
     private final EmptyLogGuard guard;
+    private final GenerationGuard generations = new GenerationGuard(new GenerationEvents());
     private final ExecutorService requests;
     private final FixedThreadsExecutorGroup appends;
     private final ExecutorService files;
@@ -123,7 +125,7 @@ public final class JraftNode implements ReplicatedLog {
     public JraftNode(RaftSettings settings, LogListener listener) {
         this.settings = settings;
         this.listener = listener;
-        this.transport = new PeerTransport(settings);
+        this.transport = new PeerTransport(settings, generations);
         this.guard = new EmptyLogGuard(settings.initialMembers().stream()
                 .filter(member -> !member.equals(settings.self()))
                 .toList());
@@ -143,6 +145,7 @@ public final class JraftNode implements ReplicatedLog {
         try {
             DataDirectory opened = DataDirectory.open(settings);
             directory = opened;
+            generations.stored(opened.generation());
             opened.loadNativeLibrary();
             LogStorageTuning.apply();
             WalRecovery.run(opened.log());
@@ -183,6 +186,7 @@ public final class JraftNode implements ReplicatedLog {
         }
         if (running.getLastLogIndex() > 0) {
             guard.release();
+            generations.logWritten();
             return;
         }
         Duration timeout = Duration.ofMillis(2L * settings.electionTimeoutMillis());
@@ -234,6 +238,7 @@ public final class JraftNode implements ReplicatedLog {
                                     + " Remove this member from the cluster, and add it again with an empty directory",
                     null);
         }
+        generations.opened(made.getLastLogIndex() == 0);
         made.resetElectionTimeoutMs(settings.electionTimeoutMillis() / FIRST_ELECTION_FRACTION);
     }
 
@@ -435,9 +440,29 @@ public final class JraftNode implements ReplicatedLog {
                                         "member " + member
                                                 + " is not added: it can't be reached; start it in join mode with an empty data directory, and check address and TLS keys")
                                 : e))
-                .thenCompose(ready -> change(
+                .thenCompose(ready -> checkGeneration(member))
+                .thenCompose(checked -> change(
                         "member " + member + " is not added",
                         done -> running.addPeer(PeerTransport.peerId(member), done)));
+    }
+
+    /** Fails if the member has the log of another generation. The library would only report that it does not catch up. */
+    private CompletableFuture<Void> checkGeneration(Endpoint member) {
+        if (member.equals(settings.self())) {
+            return CompletableFuture.completedFuture(null);
+        }
+        long own = generations.generation();
+        GenerationRequest request =
+                GenerationRequest.newBuilder().setGeneration(own).build();
+        return ask(member, request, GenerationAnswer.class, Duration.ofMillis(4L * settings.electionTimeoutMillis()))
+                .thenAccept(theirs -> {
+                    if (!theirs.getLogEmpty() && theirs.getGeneration() != own) {
+                        throw new IllegalStateException(
+                                "member " + member + " is not added: it has the log of generation "
+                                        + theirs.getGeneration() + ", not " + own
+                                        + ". Stop it, run 'ha-master reset' there, and start it again.");
+                    }
+                });
     }
 
     @Override
@@ -565,21 +590,7 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     private <A> CompletableFuture<A> ask(Endpoint member, Message request, Class<A> expected, Duration limit) {
-        CompletableFuture<A> answer = new CompletableFuture<>();
-        InvokeCallback callback = (result, failure) -> {
-            if (failure == null && expected.isInstance(result)) {
-                answer.complete(expected.cast(result));
-            } else {
-                answer.completeExceptionally(
-                        failure != null ? failure : new IllegalStateException("master " + member + ": " + result));
-            }
-        };
-        try {
-            transport.link(member).call(request, callback, limit.toMillis());
-        } catch (RemotingException e) {
-            answer.completeExceptionally(e);
-        }
-        return answer;
+        return transport.link(member).ask(request, expected, limit);
     }
 
     /** The transport, for fault tests in this package. */
@@ -648,11 +659,43 @@ public final class JraftNode implements ReplicatedLog {
 
     private record Transfer(Endpoint to, CompletableFuture<Void> done) {}
 
+    private final class GenerationEvents implements GenerationGuard.Listener {
+        private final AtomicBoolean superseded = new AtomicBoolean();
+
+        @Override
+        public void joined(long generation) throws IOException {
+            Objects.requireNonNull(directory).storeGeneration(generation);
+            LOG.info("this master joins generation {} of the arbiter cluster", generation);
+        }
+
+        @Override
+        public void superseded(Endpoint peer, long generation) {
+            if (closed.get() || !superseded.compareAndSet(false, true)) {
+                return;
+            }
+            // At once, so that the old masters cannot elect a leader while this process stops.
+            transport.cut();
+            String message = "raft log: this master is superseded: its log is of generation " + generations.generation()
+                    + ", but master " + peer + " was restored or recovered later, in generation " + generation
+                    + ". To make this master join that generation, run 'ha-master reset --config FILE' and start it again.";
+            timers.execute(() -> {
+                IllegalStateException cause = new IllegalStateException("superseded by " + peer);
+                try {
+                    Objects.requireNonNull(directory).markSuperseded(message);
+                } catch (IOException e) {
+                    cause.addSuppressed(e);
+                }
+                fault(message, cause);
+            });
+        }
+    }
+
     private final class NodeEvents implements LogStateMachine.Events {
         @Override
         public void leading(long term) {
             leader = settings.self();
             leadingTerm = term;
+            generations.logWritten();
             electAsUsual();
             Transfer open = transfer.get();
             if (open != null) {
@@ -693,6 +736,10 @@ public final class JraftNode implements ReplicatedLog {
         public void membersChanged(Configuration members) {
             List<Endpoint> now = new ArrayList<>(ours(members.listPeers()));
             LOG.info("the members are now {}", now);
+            if (generations.generation() > 0) {
+                // A recovered master is the only voter. It must still notice if another master was recovered after it.
+                now.addAll(settings.initialMembers());
+            }
             transport.keep(now);
         }
 

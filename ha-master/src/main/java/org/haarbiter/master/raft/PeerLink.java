@@ -4,7 +4,6 @@ import com.alipay.sofa.jraft.error.ConnectionFailureException;
 import com.alipay.sofa.jraft.error.InvokeTimeoutException;
 import com.alipay.sofa.jraft.error.RemotingException;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
-import com.alipay.sofa.jraft.rpc.RpcRequests;
 import com.alipay.sofa.jraft.rpc.RpcUtils;
 import com.google.protobuf.Message;
 import io.netty.bootstrap.Bootstrap;
@@ -25,6 +24,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,6 +35,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.wire.FormatVersion;
+import org.haarbiter.wire.GenerationAnswer;
+import org.haarbiter.wire.GenerationRequest;
 import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -66,6 +68,9 @@ final class PeerLink {
     private boolean failureTold;
     private boolean mismatchLogged;
     private int pingsSinceAnswer;
+
+    /** The generation that this master has last stated on the present connection. */
+    private long statedGeneration;
 
     /** True if the peer has answered on the present connection: it accepted the greeting, and with TLS the certificate. */
     private boolean proven;
@@ -166,11 +171,35 @@ final class PeerLink {
         }
     }
 
+    /** Sends a request as {@link #call} does. The future fails if the peer is not connected, is late, or responds with an error. */
+    <A> CompletableFuture<A> ask(Message request, Class<A> expected, Duration timeout) {
+        CompletableFuture<A> answer = new CompletableFuture<>();
+        InvokeCallback callback = (result, failure) -> {
+            if (failure == null && expected.isInstance(result)) {
+                answer.complete(expected.cast(result));
+            } else {
+                answer.completeExceptionally(
+                        failure != null ? failure : new IllegalStateException("master " + peer + ": " + result));
+            }
+        };
+        try {
+            call(request, callback, timeout.toMillis());
+        } catch (RemotingException e) {
+            answer.completeExceptionally(e);
+        }
+        return answer;
+    }
+
     private void send(
             Channel target, PeerMessage kind, Message message, @Nullable InvokeCallback callback, long timeoutMillis) {
         if (target != ready) {
             finish(callback, null, new ConnectionFailureException("the connection to master " + peer + " was lost"));
             return;
+        }
+        if (message instanceof GenerationRequest stated) {
+            statedGeneration = stated.getGeneration();
+        } else if (statedGeneration != transport.generations().generation()) {
+            stateGeneration(target);
         }
         long number = ++lastCall;
         ScheduledFuture<?> deadline =
@@ -209,6 +238,9 @@ final class PeerLink {
             awaitingReady.clear();
             waiting.forEach(future -> future.complete(null));
         }
+        if (frame.message() instanceof GenerationAnswer theirs) {
+            transport.generations().reported(peer, theirs);
+        }
         Call call = calls.remove(frame.call());
         if (call == null) {
             return; // it came after its deadline
@@ -235,9 +267,14 @@ final class PeerLink {
             return;
         }
         pingsSinceAnswer++;
-        RpcRequests.PingRequest ping =
-                RpcRequests.PingRequest.newBuilder().setSendTimestamp(0).build();
-        send(known, PeerMessage.PING, ping, null, transport.settings().electionTimeoutMillis());
+        stateGeneration(known);
+    }
+
+    private void stateGeneration(Channel target) {
+        GenerationRequest request = GenerationRequest.newBuilder()
+                .setGeneration(transport.generations().generation())
+                .build();
+        send(target, PeerMessage.GENERATION, request, null, transport.settings().electionTimeoutMillis());
     }
 
     private void connect() {

@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import org.haarbiter.wire.EndpointsAnswer;
 import org.haarbiter.wire.EndpointsRequest;
+import org.haarbiter.wire.GenerationAnswer;
+import org.haarbiter.wire.GenerationRequest;
 import org.haarbiter.wire.HearingAnswer;
 import org.haarbiter.wire.HearingRequest;
 import org.haarbiter.wire.LastIndexAnswer;
@@ -31,6 +33,7 @@ enum PeerMessage {
     ENDPOINTS(9, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class),
     PROBLEMS(10, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class),
     LAST_INDEX(11, LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class),
+    GENERATION(12, GenerationRequest.getDefaultInstance(), GenerationAnswer.class),
     ERROR_ANSWER(65, RpcRequests.ErrorResponse.getDefaultInstance(), null),
     VOTE_ANSWER(66, RpcRequests.RequestVoteResponse.getDefaultInstance(), null),
     APPEND_ANSWER(67, RpcRequests.AppendEntriesResponse.getDefaultInstance(), null),
@@ -41,7 +44,8 @@ enum PeerMessage {
     HEARING_ANSWER(72, HearingAnswer.getDefaultInstance(), null),
     ENDPOINTS_ANSWER(73, EndpointsAnswer.getDefaultInstance(), null),
     PROBLEMS_ANSWER(74, ProblemsAnswer.getDefaultInstance(), null),
-    LAST_INDEX_ANSWER(75, LastIndexAnswer.getDefaultInstance(), null);
+    LAST_INDEX_ANSWER(75, LastIndexAnswer.getDefaultInstance(), null),
+    GENERATION_ANSWER(76, GenerationAnswer.getDefaultInstance(), null);
 
     private static final int FIRST_ANSWER = 65;
     private static final @Nullable PeerMessage[] BY_NUMBER = new PeerMessage[128];

@@ -22,6 +22,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.GlobalEventExecutor;
+import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -41,6 +42,7 @@ import org.haarbiter.link.Entrance;
 import org.haarbiter.link.PortLimits;
 import org.haarbiter.time.Ticker;
 import org.haarbiter.wire.FormatVersion;
+import org.haarbiter.wire.GenerationRequest;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,6 +66,7 @@ final class PeerServer implements RpcServer {
     private final Map<PeerMessage, RpcProcessor<Object>> processors = new EnumMap<>(PeerMessage.class);
     private final List<ConnectionClosedEventListener> closeListeners = new CopyOnWriteArrayList<>();
     private final Entrance entrance;
+    private final GenerationGuard generations;
 
     /**
      * One thread keeps appended entries in the order in which they came. The library's own way, a thread for each pair of
@@ -83,7 +86,8 @@ final class PeerServer implements RpcServer {
     private volatile boolean refusing;
     private volatile @Nullable Channel listening;
 
-    PeerServer(RaftSettings settings, EventLoopGroup group) {
+    PeerServer(RaftSettings settings, EventLoopGroup group, GenerationGuard generations) {
+        this.generations = generations;
         this.settings = settings;
         this.group = group;
         this.entrance = new Entrance("raft", MOST_CONNECTIONS, MOST_OF_ADDRESS, settings.tls() != null, Ticker.SYSTEM);
@@ -243,6 +247,7 @@ final class PeerServer implements RpcServer {
         private final Channel channel;
         private final ConcurrentMap<String, Object> attributes = new ConcurrentHashMap<>();
         private boolean refused;
+        private long peerGeneration;
 
         Requests(Channel channel) {
             super(Frame.class);
@@ -267,9 +272,15 @@ final class PeerServer implements RpcServer {
         }
 
         @Override
-        protected void channelRead0(ChannelHandlerContext context, Frame frame) {
+        protected void channelRead0(ChannelHandlerContext context, Frame frame) throws IOException {
             if (refused) {
                 // What came in with the end of the handshake.
+                return;
+            }
+            Call call = new Call(this, frame.call());
+            if (frame.message() instanceof GenerationRequest stated) {
+                peerGeneration = stated.getGeneration();
+                call.sendResponse(generations.answer());
                 return;
             }
             RpcProcessor<Object> processor = processors.get(frame.kind());
@@ -278,7 +289,14 @@ final class PeerServer implements RpcServer {
                 context.close();
                 return;
             }
-            Call call = new Call(this, frame.call());
+            if (!generations.admits(frame.kind(), peerGeneration)) {
+                call.sendResponse(RpcRequests.ErrorResponse.newBuilder()
+                        .setErrorCode(RaftError.EPERM.getNumber())
+                        .setErrorMsg("master " + settings.self() + " is in generation " + generations.generation()
+                                + ", not " + peerGeneration)
+                        .build());
+                return;
+            }
             if (frame.message() instanceof RpcRequests.RequestVoteRequest vote
                     && !voteFilter.test(vote.getLastLogIndex())) {
                 // Term 0 leaves the candidate's term as it is.

@@ -41,20 +41,31 @@ final class PeerTransport implements AutoCloseable {
     private final MultiThreadIoEventLoopGroup group;
     private final ExecutorService slowCalls;
     private final PeerServer server;
+    private final GenerationGuard generations;
     private final Map<Endpoint, PeerLink> links = new ConcurrentHashMap<>();
     private final List<ReplicatorGroup> replicators = new CopyOnWriteArrayList<>();
     private volatile boolean cut;
 
+    /** Creates a transport for a process without a log. */
     PeerTransport(RaftSettings settings) {
+        this(settings, GenerationGuard.withoutLog());
+    }
+
+    PeerTransport(RaftSettings settings, GenerationGuard generations) {
         this.settings = settings;
+        this.generations = generations;
         this.group = new MultiThreadIoEventLoopGroup(
                 1, new DefaultThreadFactory("raft-net", true), NioIoHandler.newFactory());
         this.slowCalls = Executors.newSingleThreadExecutor(new DefaultThreadFactory("raft-net-slow", true));
-        this.server = new PeerServer(settings, group);
+        this.server = new PeerServer(settings, group, generations);
     }
 
     RaftSettings settings() {
         return settings;
+    }
+
+    GenerationGuard generations() {
+        return generations;
     }
 
     PeerServer server() {

@@ -99,6 +99,20 @@ public record RaftSettings(
                 tls);
     }
 
+    RaftSettings withConnectTimeout(int millis) {
+        return new RaftSettings(
+                clusterId,
+                self,
+                initialMembers,
+                dataDirectory,
+                electionTimeoutMillis,
+                maxElectionDelayMillis,
+                millis,
+                snapshotIntervalSeconds,
+                snapshotEveryEntries,
+                tls);
+    }
+
     /** A copy of these settings with mutual TLS. */
     public RaftSettings withTls(PeerTls mutual) {
         return new RaftSettings(

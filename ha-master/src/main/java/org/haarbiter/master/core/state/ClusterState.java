@@ -218,6 +218,14 @@ public record ClusterState(
         return withEndpoints(endpoints, former, nextNamesIndex(event), event);
     }
 
+    /**
+     * The state from which restored or recovered masters start. The zone's serial number and the DNS epochs of endpoint groups are log
+     * indexes. They move to the event's index, so that they exceed whatever the lost masters have published.
+     */
+    public ClusterState withNewGeneration(AuditEvent event) {
+        return withSerial(event.index(), event);
+    }
+
     private ClusterState withEndpoints(
             SortedMap<String, EndpointGroup> changed, SortedMap<String, Long> former, long index, AuditEvent event) {
         return new ClusterState(

@@ -1,0 +1,165 @@
+package org.haarbiter.master.daemon;
+
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.haarbiter.admin.Backup;
+import org.haarbiter.link.Tls;
+import org.haarbiter.link.TlsSettings;
+import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.raft.OfflineLog;
+import org.haarbiter.master.raft.RaftStartException;
+import org.haarbiter.words.Endpoint;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The commands {@code restore}, {@code recover} and {@code reset} of a stopped master. Each prints what it did and the next step, or throws
+ * an exception with a message for the operator. For one thread.
+ */
+final class DisasterRecovery {
+    private final MasterSettings settings;
+    private final String operator;
+    private final PrintStream out;
+    private final StateCodec codec = new StateCodec();
+
+    /**
+     * Touches nothing yet.
+     *
+     * @param operator the user's name for the audit log
+     */
+    DisasterRecovery(MasterSettings settings, String operator, PrintStream out) {
+        this.settings = settings;
+        this.operator = operator;
+        this.out = out;
+    }
+
+    /**
+     * Starts a new generation from a backup file. Its voters are all masters of the settings.
+     *
+     * @param checkOnly true to only verify the file, which also works while the master runs
+     */
+    void restore(Path file, boolean checkOnly) throws RaftStartException, IOException {
+        Backup backup = BackupCodec.read(file);
+        if (!backup.cluster().equals(settings.clusterId())) {
+            throw new IOException("The backup " + file + " is of cluster " + backup.cluster() + ", but cluster-id is "
+                    + settings.clusterId() + ".");
+        }
+        ClusterState state = codec.state(backup.verifiedState());
+        out.println("The backup " + file + " is intact: " + backup.summary() + ".");
+        if (checkOnly) {
+            return;
+        }
+        try (OfflineLog log = open()) {
+            requireOthersStopped(log);
+            startGeneration(
+                    log,
+                    state,
+                    backup.index(),
+                    masters(),
+                    "masters-restored",
+                    "is restored from a backup (" + backup.summary() + ")");
+        }
+        out.println(
+                masters().size() == 1
+                        ? "Next: start this master."
+                        : "Next: run 'ha-master reset' on every other master, then start all masters.");
+    }
+
+    /**
+     * Starts a new generation from this master's own log, with this master as the only voter.
+     *
+     * @param checkOnly true to only read the log and print its end
+     */
+    void recover(boolean checkOnly) throws RaftStartException, IOException {
+        try (OfflineLog log = open()) {
+            Replay replay = new Replay();
+            OfflineLog.End end = log.read(replay);
+            String position = "term " + end.term() + ", index " + end.index();
+            out.println("The log of " + settings.name() + " is intact and ends at " + position + ".");
+            if (checkOnly) {
+                return;
+            }
+            requireOthersStopped(log);
+            startGeneration(
+                    log,
+                    replay.state,
+                    Math.max(end.term(), end.index()),
+                    List.of(settings.own().raft()),
+                    "masters-recovered",
+                    "is recovered from its own log (" + position + ") as the only voter");
+        }
+        out.println(
+                "Next: start this master. Then add the others, each after 'ha-master reset', with 'hactl master add'.");
+    }
+
+    /** Empties this master's log, so that it can join the others. */
+    void reset() throws RaftStartException, IOException {
+        try (OfflineLog log = open()) {
+            printMoved(log.reset());
+        }
+        out.println("The log of " + settings.name() + " is empty.");
+    }
+
+    private OfflineLog open() throws RaftStartException, IOException {
+        TlsSettings tls = settings.security().tls();
+        return new OfflineLog(MasterNode.raftSettings(settings, tls == null ? null : Tls.load(tls)));
+    }
+
+    private List<Endpoint> masters() {
+        return settings.masters().values().stream()
+                .map(MasterSettings.Addresses::raft)
+                .toList();
+    }
+
+    private void requireOthersStopped(OfflineLog log) throws IOException {
+        SortedMap<Endpoint, Long> running = log.runningWithLog(masters());
+        if (!running.isEmpty()) {
+            throw new IOException("Other masters are running with a log: "
+                    + running.entrySet().stream()
+                            .map(master -> settings.nameOf(master.getKey()) + " (last index " + master.getValue() + ")")
+                            .collect(Collectors.joining(", "))
+                    + ". If a majority of the masters can run, start them and replace the lost ones instead."
+                    + " Otherwise stop every master first. Nothing was changed.");
+        }
+    }
+
+    private void startGeneration(
+            OfflineLog log, ClusterState state, long highestKnown, List<Endpoint> voters, String kind, String what)
+            throws RaftStartException, IOException {
+        long now = System.currentTimeMillis();
+        long generation = log.nextGeneration(highestKnown, masters(), now);
+        String text = "master " + settings.name() + " " + what + ", and starts generation " + generation;
+        TreeMap<String, String> details = new TreeMap<>(Map.of(
+                "master", settings.name(), "generation", String.valueOf(generation), "voters", voters.toString()));
+        AuditEvent event = new AuditEvent(generation, now, "", 0, kind, operator, text, details);
+        printMoved(log.startGeneration(generation, codec.state(state.withNewGeneration(event)), voters));
+        out.println("The " + text + ".");
+    }
+
+    private void printMoved(@Nullable Path aside) {
+        if (aside != null) {
+            out.println("The previous log was moved to " + aside + ".");
+        }
+    }
+
+    private final class Replay implements OfflineLog.Reader {
+        private ClusterState state = ClusterState.empty();
+
+        @Override
+        public void snapshot(byte[] snapshot) throws IOException {
+            state = codec.state(snapshot);
+        }
+
+        @Override
+        public void entry(long index, byte[] entry) throws IOException {
+            state = codec.entry(entry).applyTo(state, index);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+package org.haarbiter.master.raft;
+
+import java.io.IOException;
+import org.haarbiter.wire.GenerationAnswer;
+import org.haarbiter.words.Endpoint;
+
+/**
+ * Keeps masters of different generations apart. Every restore or recovery starts a new generation with a higher number; an arbiter cluster
+ * is founded in generation 0. The logs of two generations have no common history, which Raft cannot detect: it would mix them.
+ *
+ * <p>A master accepts Raft requests only from its own generation. While its log is empty, it joins the generation of the first leader that
+ * sends it entries. A master with a log that finds a later generation is superseded. Thread-safe.
+ */
+final class GenerationGuard {
+
+    /** Receives the changes. Called on the network thread. */
+    interface Listener {
+        /** Stores the generation durably, before the first entry of it is accepted. */
+        void joined(long generation) throws IOException;
+
+        /** The peer has a later generation. May be called repeatedly. */
+        void superseded(Endpoint peer, long generation);
+    }
+
+    private final Listener listener;
+    private volatile long generation;
+    private volatile boolean logEmpty;
+    private volatile boolean open;
+
+    /** Creates a guard in generation 0 that reports nothing until {@link #opened}. */
+    GenerationGuard(Listener listener) {
+        this.listener = listener;
+    }
+
+    /** Creates a guard that stays in generation 0, for a transport without a log. */
+    static GenerationGuard withoutLog() {
+        return new GenerationGuard(new Listener() {
+            @Override
+            public void joined(long generation) throws IOException {
+                throw new IOException("this transport has no log");
+            }
+
+            @Override
+            public void superseded(Endpoint peer, long generation) {
+                throw new IllegalStateException("this transport has no log");
+            }
+        });
+    }
+
+    /** Sets the generation of the data directory. To be called before any connection exists. */
+    void stored(long stored) {
+        generation = stored;
+    }
+
+    /** Records that the log is open, and whether it is empty. */
+    void opened(boolean empty) {
+        logEmpty = empty;
+        open = true;
+    }
+
+    /** Records that the log has an entry. */
+    void logWritten() {
+        logEmpty = false;
+    }
+
+    long generation() {
+        return generation;
+    }
+
+    GenerationAnswer answer() {
+        return GenerationAnswer.newBuilder()
+                .setGeneration(generation)
+                .setLogEmpty(logEmpty)
+                .build();
+    }
+
+    /**
+     * Decides whether a request from a master of the given generation is processed. For the network thread.
+     *
+     * @throws IOException if this master must join that generation and cannot store it
+     */
+    boolean admits(PeerMessage request, long theirs) throws IOException {
+        if (request == PeerMessage.PING || request == PeerMessage.LAST_INDEX) {
+            return true;
+        }
+        if (!logEmpty || theirs < generation) {
+            return theirs == generation;
+        }
+        if (request == PeerMessage.APPEND || request == PeerMessage.INSTALL_SNAPSHOT) {
+            if (theirs != generation) {
+                listener.joined(theirs);
+                generation = theirs;
+            }
+            logEmpty = false;
+        }
+        return true;
+    }
+
+    /** Evaluates the response of a master that this one has connected to. Incoming connections can never supersede a master. */
+    void reported(Endpoint peer, GenerationAnswer answer) {
+        if (open && !logEmpty && answer.getGeneration() > generation) {
+            listener.superseded(peer, answer.getGeneration());
+        }
+    }
+}

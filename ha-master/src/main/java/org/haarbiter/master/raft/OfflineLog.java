@@ -1,0 +1,317 @@
+package org.haarbiter.master.raft;
+
+import com.alipay.sofa.jraft.conf.ConfigurationManager;
+import com.alipay.sofa.jraft.entity.EnumOutter;
+import com.alipay.sofa.jraft.entity.LocalStorageOutter;
+import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.PeerId;
+import com.alipay.sofa.jraft.entity.RaftOutter;
+import com.alipay.sofa.jraft.entity.codec.v2.LogEntryV2CodecFactory;
+import com.alipay.sofa.jraft.option.LogStorageOptions;
+import com.alipay.sofa.jraft.option.RaftOptions;
+import com.alipay.sofa.jraft.storage.impl.RocksDBLogStorage;
+import com.alipay.sofa.jraft.storage.io.ProtoBufFile;
+import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
+import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
+import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.haarbiter.wire.LastIndexAnswer;
+import org.haarbiter.wire.LastIndexRequest;
+import org.haarbiter.words.Endpoint;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The data directory of a stopped master, locked for a restore, a recovery or a reset. Nothing in it is deleted. For one thread.
+ *
+ * <p>A new generation starts from a snapshot whose log index and term both equal the generation's number. That number comes from the wall
+ * clock, because it must exceed indexes and terms that only the lost masters knew: agents ignore a leader of an older term, the audit file
+ * skips an older index, and DNS serial numbers are indexes.
+ */
+public final class OfflineLog implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(OfflineLog.class);
+    private static final Instant CLOCK_ORIGIN = Instant.parse("2026-01-01T00:00:00Z");
+
+    /** Four numbers a second outrun a log, and stay below 2^31, the largest step of a DNS serial number (RFC 1982), for 17 years. */
+    private static final long MILLIS_PER_NUMBER = 250;
+
+    /** The step beyond the highest known number if the clock is behind it. */
+    private static final long STEP_WITHOUT_CLOCK = 100_000;
+
+    private static final Duration PEER_TIMEOUT = Duration.ofSeconds(20);
+    private static final int CONNECT_TIMEOUT_MILLIS = 3_000;
+
+    /** The library's name for the file with the term and the vote. */
+    private static final String VOTES_FILE = "raft_meta";
+
+    /** Receives the contents of a log, in order. */
+    public interface Reader {
+        /** Takes the newest snapshot, if there is one, before any entry. */
+        void snapshot(byte[] state) throws IOException;
+
+        /** Takes an entry that follows the snapshot. */
+        void entry(long index, byte[] entry) throws IOException;
+    }
+
+    /** The last entry of a log. Of two logs, the one with the higher term is the more recent; with equal terms, the higher index. */
+    public record End(long term, long index) {}
+
+    private final RaftSettings settings;
+    private final DataDirectory directory;
+    private final PosixFileAttributes owner;
+
+    /** The data directory, or the outermost of its parents that had to be created. */
+    private final Path outermost;
+
+    /**
+     * Locks the data directory, and creates it if it is missing.
+     *
+     * @throws RaftStartException if a master is running on it, or it cannot be written
+     */
+    public OfflineLog(RaftSettings settings) throws RaftStartException, IOException {
+        this.settings = settings;
+        Path path = settings.dataDirectory().toAbsolutePath();
+        Path existing = path;
+        Path created = path;
+        while (!Files.exists(existing) && existing.getParent() != null) {
+            created = existing;
+            existing = existing.getParent();
+        }
+        this.owner = Files.readAttributes(existing, PosixFileAttributes.class);
+        this.outermost = created;
+        if (!Files.exists(path)) {
+            // With the usual permissions: on a new host, the master's user must pass through them later.
+            Files.createDirectories(path.resolveSibling(""));
+        }
+        this.directory = DataDirectory.lock(path);
+    }
+
+    /**
+     * Returns the last log index of each master that is running and has a log. A master that accepts no connection counts as stopped.
+     *
+     * @throws IOException if an address accepts connections but no master of this arbiter cluster responds there
+     */
+    public SortedMap<Endpoint, Long> runningWithLog(Collection<Endpoint> masters) throws IOException {
+        SortedMap<Endpoint, Long> found = new TreeMap<>();
+        List<Endpoint> listening = masters.stream().filter(OfflineLog::listens).toList();
+        if (listening.isEmpty()) {
+            return found;
+        }
+        try (PeerTransport transport = new PeerTransport(settings.withConnectTimeout(CONNECT_TIMEOUT_MILLIS))) {
+            for (Endpoint master : listening) {
+                found.put(master, lastIndex(master, transport.link(master)));
+            }
+        }
+        found.values().removeIf(index -> index == 0);
+        return found;
+    }
+
+    private static boolean listens(Endpoint master) {
+        try (Socket socket = new Socket()) {
+            socket.connect(new InetSocketAddress(master.host(), master.port()), CONNECT_TIMEOUT_MILLIS);
+            return true;
+        } catch (IOException e) {
+            LOG.debug("master {} is not running: {}", master, e.toString());
+            return false;
+        }
+    }
+
+    private static long lastIndex(Endpoint master, PeerLink link) throws IOException {
+        try {
+            return link.whenReady()
+                    .orTimeout(PEER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                    .thenCompose(ready ->
+                            link.ask(LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, PEER_TIMEOUT))
+                    .join()
+                    .getLastIndex();
+        } catch (CompletionException e) {
+            throw new IOException(
+                    master + " accepts connections but does not report its log (" + e.getCause()
+                            + "). Stop the process there, or take that master out of the settings. Nothing was changed.",
+                    e);
+        }
+    }
+
+    /**
+     * Reads the newest snapshot and every later entry. That includes entries that were not known to be committed, as an elected leader
+     * would commit them too.
+     *
+     * @throws RaftStartException if there is no log of this arbiter cluster and format version
+     * @throws IOException if the log is damaged
+     */
+    public End read(Reader reader) throws RaftStartException, IOException {
+        DataDirectory.checkFormatVersion(settings.dataDirectory().toAbsolutePath());
+        End end = new End(0, 0);
+        if (directory.belongsTo(settings.clusterId())) {
+            end = readEntries(readSnapshot(reader), reader);
+        }
+        if (end.index() == 0) {
+            throw new RaftStartException(
+                    "The data directory " + directory + " holds no log of cluster " + settings.clusterId()
+                            + ". Recover another master, or restore a backup.",
+                    null);
+        }
+        return end;
+    }
+
+    private End readSnapshot(Reader reader) throws IOException {
+        LocalSnapshotStorage storage = snapshots(directory.snapshots());
+        if (storage.getLastSnapshotIndex() == 0) {
+            return new End(0, 0);
+        }
+        try (SnapshotReader snapshot = storage.open()) {
+            RaftOutter.SnapshotMeta meta = snapshot == null ? null : snapshot.load();
+            if (snapshot == null || meta == null) {
+                throw new IOException("the snapshot in " + directory.snapshots() + " is damaged");
+            }
+            reader.snapshot(SnapshotFile.read(Path.of(snapshot.getPath(), SnapshotFile.NAME)));
+            return new End(meta.getLastIncludedTerm(), meta.getLastIncludedIndex());
+        }
+    }
+
+    private End readEntries(End snapshot, Reader reader) throws RaftStartException, IOException {
+        directory.loadNativeLibrary();
+        LogStorageTuning.apply();
+        WalRecovery.run(directory.log());
+        LogStorageOptions options = new LogStorageOptions();
+        options.setGroupId(settings.groupId());
+        options.setConfigurationManager(new ConfigurationManager());
+        options.setLogEntryCodecFactory(LogEntryV2CodecFactory.getInstance());
+        RocksDBLogStorage log = new RocksDBLogStorage(directory.log().toString(), new RaftOptions());
+        if (!log.init(options)) {
+            throw new IOException("the log in " + directory.log() + " cannot be opened");
+        }
+        try {
+            LogEntry atSnapshot = log.getEntry(snapshot.index());
+            if (atSnapshot != null && atSnapshot.getId().getTerm() != snapshot.term()) {
+                // The master stopped after it had installed a leader's snapshot, before it discarded its diverged log.
+                return snapshot;
+            }
+            End end = snapshot;
+            long last = log.getLastLogIndex();
+            for (long index = snapshot.index() + 1; index <= last; index++) {
+                LogEntry entry = log.getEntry(index);
+                if (entry == null || entry.isCorrupted()) {
+                    throw new IOException("entry " + index + " in " + directory.log() + " is missing or damaged");
+                }
+                if (entry.getType() == EnumOutter.EntryType.ENTRY_TYPE_DATA) {
+                    ByteBuffer data = entry.getData().duplicate();
+                    byte[] bytes = new byte[data.remaining()];
+                    data.get(bytes);
+                    reader.entry(index, bytes);
+                }
+                end = new End(entry.getId().getTerm(), index);
+            }
+            return end;
+        } finally {
+            log.shutdown();
+        }
+    }
+
+    /**
+     * Chooses the number of a new generation.
+     *
+     * @param highestKnown the highest log index or term of the state from which the generation starts
+     * @param masters the Raft addresses of all masters. No two of them choose the same number, even at the same moment
+     */
+    public long nextGeneration(long highestKnown, List<Endpoint> masters, long wallMillis) throws RaftStartException {
+        long known = Math.max(highestKnown, directory.generation());
+        long byClock = (wallMillis - CLOCK_ORIGIN.toEpochMilli()) / MILLIS_PER_NUMBER;
+        long least = byClock > known ? byClock : known + STEP_WITHOUT_CLOCK;
+        return least + Math.floorMod(masters.indexOf(settings.self()) - least, masters.size());
+    }
+
+    /**
+     * Replaces the log by one that consists of this state.
+     *
+     * @param voters the Raft addresses of the new generation's members, including this master
+     * @return the subdirectory with the previous log; null if there was none
+     */
+    public @Nullable Path startGeneration(long generation, byte[] state, List<Endpoint> voters) throws IOException {
+        Path staged = directory.newSubdirectory("staged-");
+        try (SnapshotWriter writer =
+                snapshots(staged.resolve(DataDirectory.SNAPSHOTS)).create()) {
+            if (writer == null) {
+                throw new IOException("a snapshot cannot be created in " + staged);
+            }
+            SnapshotFile.write(Path.of(writer.getPath(), SnapshotFile.NAME), state);
+            writer.addFile(SnapshotFile.NAME);
+            writer.saveMeta(RaftOutter.SnapshotMeta.newBuilder()
+                    .setLastIncludedIndex(generation)
+                    .setLastIncludedTerm(generation)
+                    .addAllPeers(voters.stream()
+                            .map(voter -> PeerTransport.peerId(voter).toString())
+                            .toList())
+                    .build());
+        }
+        Path votes = Files.createDirectory(staged.resolve(DataDirectory.VOTES)).resolve(VOTES_FILE);
+        LocalStorageOutter.StablePBMeta term = LocalStorageOutter.StablePBMeta.newBuilder()
+                .setTerm(generation)
+                .setVotedfor(PeerId.emptyPeer().toString())
+                .build();
+        if (snapshots(staged.resolve(DataDirectory.SNAPSHOTS)).getLastSnapshotIndex() != generation
+                || !new ProtoBufFile(votes.toString()).save(term, true)) {
+            throw new IOException("the new log cannot be written to " + staged);
+        }
+        Path aside = directory.moveAside();
+        directory.install(staged, generation, settings);
+        return aside;
+    }
+
+    /**
+     * Leaves the master with an empty log.
+     *
+     * @return the subdirectory with the previous log; null if there was none
+     */
+    public @Nullable Path reset() throws IOException {
+        return directory.moveAside();
+    }
+
+    private static LocalSnapshotStorage snapshots(Path path) throws IOException {
+        LocalSnapshotStorage storage = new LocalSnapshotStorage(path.toString(), null, new RaftOptions());
+        if (!storage.init(null)) {
+            throw new IOException("the snapshots in " + path + " cannot be opened");
+        }
+        return storage;
+    }
+
+    /** Unlocks the directory. If this process runs as root, it first gives the files that it created to the directory's owner. */
+    @Override
+    public void close() throws IOException {
+        try (directory) {
+            if (!System.getProperty("user.name").equals("root")) {
+                return;
+            }
+            List<Path> files;
+            try (Stream<Path> walk = Files.walk(outermost.toRealPath())) {
+                files = walk.toList();
+            }
+            for (Path file : files) {
+                PosixFileAttributeView view =
+                        Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+                if (!view.getOwner().equals(owner.owner())) {
+                    view.setOwner(owner.owner());
+                    view.setGroup(owner.group());
+                }
+            }
+        }
+    }
+}

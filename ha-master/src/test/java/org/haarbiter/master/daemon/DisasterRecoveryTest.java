@@ -1,0 +1,131 @@
+package org.haarbiter.master.daemon;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.haarbiter.admin.Backup;
+import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.FleetEntries;
+import org.haarbiter.master.raft.OfflineLog;
+import org.haarbiter.wire.FormatVersion;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DisasterRecoveryTest {
+    private final StateCodec codec = new StateCodec();
+
+    @TempDir
+    private Path directory;
+
+    private MasterSettings settings;
+    private DisasterRecovery recovery;
+    private Path data;
+
+    @BeforeEach
+    void writeSettings() throws IOException {
+        settings = MasterSettings.read(Files.writeString(directory.resolve("ha-master.yaml"), """
+                cluster-id: test
+                name: m1
+                masters:
+                  m1: {raft: "127.77.0.9:7101", agents: "127.0.0.1:7201", admin: "127.0.0.1:7301"}
+                data-directory: master/raft
+                audit-file: audit.jsonl
+                """));
+        data = settings.storage().dataDirectory();
+        recovery =
+                new DisasterRecovery(settings, "alice", new PrintStream(OutputStream.nullOutputStream(), false, UTF_8));
+    }
+
+    private Path backup(String cluster) throws IOException {
+        ClusterState state = new FleetEntries.Paused("", "bob", "maintenance", 1, 0).applyTo(ClusterState.empty(), 7);
+        Path file = directory.resolve(cluster + ".json");
+        BackupCodec.write(file, Backup.of(cluster, 7, 1, 0, codec.state(state)));
+        return file;
+    }
+
+    @Test
+    void aBadBackupIsRejectedBeforeTheDataDirectoryIsTouched() throws IOException {
+        String good = Files.readString(backup("test"));
+        String version = "\"formatVersion\":";
+        Map<String, String> messages = Map.of(
+                "",
+                "has no format version",
+                good.substring(0, good.length() / 2),
+                "incomplete or invalid",
+                good + good,
+                "incomplete or invalid",
+                good.replace("\"sha256\"", "\"other\""),
+                "incomplete or invalid",
+                good.replace("\"index\":7", "\"index\":8"),
+                "checksum",
+                good.replace("\"state\":\"H", "\"state\":\"I"),
+                "checksum",
+                good.replace(version + FormatVersion.CURRENT, version + 99),
+                "has format version 99",
+                Files.readString(backup("other")),
+                "is of cluster other");
+        Path bad = directory.resolve("bad.json");
+        for (Map.Entry<String, String> message : messages.entrySet()) {
+            Files.writeString(bad, message.getKey());
+            assertThatThrownBy(() -> recovery.restore(bad, false)).hasMessageContaining(message.getValue());
+        }
+        assertThatThrownBy(() -> recovery.restore(directory.resolve("missing"), false))
+                .hasMessageContaining("is not a file");
+        assertThat(data).doesNotExist();
+    }
+
+    @Test
+    void aRestoreKeepsThePreviousLogAndIsAuditedAboveEveryOldIndex() throws Exception {
+        Files.writeString(Files.createDirectories(data.resolve("log")).resolve("previous"), "");
+        recovery.restore(backup("test"), false);
+
+        try (Stream<Path> files = Files.walk(data)) {
+            assertThat(files.map(Path::toString)).anyMatch(path -> path.matches(".*/replaced-[^/]*/log/previous"));
+        }
+        try (OfflineLog log = new OfflineLog(MasterNode.raftSettings(settings, null))) {
+            OfflineLog.End end = log.read(new OfflineLog.Reader() {
+                @Override
+                public void snapshot(byte[] snapshot) throws IOException {
+                    ClusterState state = codec.state(snapshot);
+                    AuditEvent event = state.recent().get(1);
+                    assertThat(state.fleetPause()).isNotNull();
+                    assertThat(event.kind()).isEqualTo("masters-restored");
+                    assertThat(event.by()).isEqualTo("alice");
+                    assertThat(state.namesIndex()).isEqualTo(event.index()).isGreaterThan(100_000);
+                }
+
+                @Override
+                public void entry(long index, byte[] entry) {
+                    throw new AssertionError("a restored log has no entries");
+                }
+            });
+            assertThat(end.term()).isGreaterThan(100_000);
+        }
+    }
+
+    @Test
+    void rootLeavesTheFilesToTheOwnerOfTheEnclosingDirectory() throws Exception {
+        assumeTrue(System.getProperty("user.name").equals("root"), "only root can change a file's owner");
+        int nobody = 65_534;
+        Files.setAttribute(directory, "unix:uid", nobody);
+        recovery.restore(backup("test"), false);
+        try (Stream<Path> files = Files.walk(directory.resolve("master"))) {
+            assertThat(files)
+                    .hasSizeGreaterThan(5)
+                    .allSatisfy(file ->
+                            assertThat(Files.getAttribute(file, "unix:uid")).isEqualTo(nobody));
+        }
+    }
+}
