@@ -165,7 +165,13 @@ public final class Simulation {
     }
 
     private static void play(
-            boolean masterRestores, World world, Chance chance, boolean storm, boolean isolation, boolean restores, boolean outsiders) {
+            boolean masterRestores,
+            World world,
+            Chance chance,
+            boolean storm,
+            boolean isolation,
+            boolean restores,
+            boolean outsiders) {
         Faults faults = new Faults(world, chance.split("faults"));
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
