@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -111,9 +112,27 @@ public abstract class DnsServers implements AutoCloseable {
         }
     }
 
-    /** Signals a server, e.g. STOP or CONT. */
+    /** Signals a server, e.g. STOP or CONT. After STOP it waits for every thread, because threads stop asynchronously. */
     public static void signal(Process process, String signal) throws IOException {
         run(List.of("kill", "-" + signal, Long.toString(process.pid())));
+        if (signal.equals("STOP")) {
+            await("all threads of the server to stop", () -> allThreadsStopped(process));
+        }
+    }
+
+    private static boolean allThreadsStopped(Process process) {
+        try (Stream<Path> threads = Files.list(Path.of("/proc/" + process.pid() + "/task"))) {
+            for (Path thread : threads.toList()) {
+                if (!Files.readString(thread.resolve("status")).contains("State:\tT")) {
+                    return false;
+                }
+            }
+            return true;
+        } catch (NoSuchFileException e) {
+            return false; // a thread exited after it was listed
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     public static void await(String what, BooleanSupplier condition) {
