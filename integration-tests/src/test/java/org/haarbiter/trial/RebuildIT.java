@@ -3,11 +3,13 @@ package org.haarbiter.trial;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SortedSet;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.haarbiter.admin.GroupView;
@@ -76,7 +78,7 @@ class RebuildIT {
             assertThat(old.askRoot("SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME='surplus'"))
                     .isEqualTo("0");
             awaitSameRows(old, fresh);
-            theSurplusIsSaved(work, old);
+            assertThat(savedSurplus(work, old)).contains("nobody else has this row");
             theLogTellsOfIt(arena, old);
             // No position shows the first; the second looks like something that was promised.
             String logging = "SET sql_log_bin=" + (engine == ArenaPlan.Engine.MYSQL ? 0 : 1);
@@ -127,8 +129,10 @@ class RebuildIT {
             WriteLoad load = WriteLoad.start(
                     arena.byMembers(), WriteLoad.Behaviour.of(4, 200).on(arena.clients()));
             SqlServer fresh;
+            List<Long> beforeReset;
             try (load) {
                 load.awaitAcknowledged(400, LIMIT);
+                beforeReset = load.history().ids();
                 old.asRoot(engine == ArenaPlan.Engine.MYSQL ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER");
                 arena.api()
                         .await(
@@ -166,7 +170,23 @@ class RebuildIT {
                 assertThat(ended.code()).as(ended.said()).isZero();
                 arena.makeWhole(LIMIT);
             }
-            assertThat(load.verify(fresh)).as("acknowledged writes lost").isEmpty();
+            // The server itself may acknowledge writes between the reset and the fence: each must be in the saved file.
+            String saved = savedSurplus(work, old);
+            assertThat(saved).contains("from the reset of its binary log");
+            SortedSet<Long> missing = load.verify(fresh);
+            System.out.printf(
+                    "%s: %d writes are missing, %d are saved%n",
+                    engine,
+                    missing.size(),
+                    saved.lines().filter(line -> line.contains("@1=")).count());
+            assertThat(missing)
+                    .as("acknowledged writes that the new primary lacks")
+                    .doesNotContainAnyElementsOf(beforeReset)
+                    .allSatisfy(id -> assertThat(saved).contains("@1=" + id + " "));
+            assertThat(arena.api().events()).anySatisfy(event -> {
+                assertThat(event.kind()).isEqualTo("rebuild-started");
+                assertThat(event.details().get("surplus_acknowledged")).startsWith("unknown");
+            });
             awaitSameRows(old, fresh);
         }
         Arena.deleteWorkDirectory(work);
@@ -215,14 +235,14 @@ class RebuildIT {
                 .orElseThrow();
     }
 
-    private static void theSurplusIsSaved(Path work, SqlServer old) throws IOException {
+    private static String savedSurplus(Path work, SqlServer old) throws IOException {
         Path directory = work.resolve("agent-" + old.name()).resolve("state").resolve("surplus");
         List<Path> files;
         try (Stream<Path> found = Files.list(directory)) {
             files = found.toList();
         }
         assertThat(files).hasSize(1);
-        assertThat(Files.readString(files.get(0))).contains("nobody else has this row");
+        return Files.readString(files.get(0), StandardCharsets.ISO_8859_1);
     }
 
     private static void theLogTellsOfIt(Arena arena, SqlServer old) {

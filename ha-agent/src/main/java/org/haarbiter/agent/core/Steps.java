@@ -293,6 +293,12 @@ final class Steps {
         return server.receiving() && Objects.equals(server.source(), wish.source());
     }
 
+    /** False once a copy has begun to replace the server's data. A server whose log was reset still has its data. */
+    private static boolean hasOwnData(Observation server) {
+        return !server.rebuilding()
+                || server.problems().stream().limit(1).anyMatch(state -> state.code() == ProblemCode.REBUILD_REQUIRED);
+    }
+
     /**
      * The next step of a rebuild; null for none. The server is sealed first, so that its position is final, then rebuilt until a copy is
      * whole. Rows may be missing whatever its position says. An agent that restarts after the copy, but before the member joins, copies
@@ -315,7 +321,7 @@ final class Steps {
                         wish.epoch(),
                         Objects.requireNonNull(wish.source()),
                         wish.primaryPosition(),
-                        !server.rebuilding());
+                        hasOwnData(server));
     }
 
     private @Nullable Step primaryStep(Observation server, long toldNanos, Goal wish, long nowNanos) {

@@ -128,7 +128,7 @@ public interface Engine extends AutoCloseable {
 
     /**
      * Saves the transactions that this server holds and the primary lacks, before anything overwrites them. For a fenced and
-     * sealed server that runs. Asked for twice, it finds the same file.
+     * sealed server that runs. Asked for twice, it finds the same file. If the log was reset, everything since the reset is saved.
      *
      * @param primaryPosition what the primary holds, in the engine's own form
      * @param directory where the file goes; made where it is missing, for its owner only

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.io.IOException;
 import java.net.ConnectException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -362,19 +363,12 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             throws EngineException {
         String aim = "saving the surplus transactions";
         long deadline = System.nanoTime() + limit.toNanos();
-        requireWhole(aim);
+        requireData(aim);
         List<Rows> results = run(aim, lookSql() + ";SELECT @@global.log_bin_basename; SHOW BINARY LOGS", deadline);
         Probe probe = readProbe(results.get(0));
         Replication now = fresh(results, 0);
         if (probe.writable()) {
             throw new EngineException(aim + ": the server takes writes (must be fenced)");
-        }
-        if (now.input() != Replication.Input.STOPPED) {
-            throw new EngineException(aim + ": the server still receives from " + now.source() + " (must be sealed)");
-        }
-        SurplusFile.Contents contents = surplus(primaryPosition, probe, now, deadline);
-        if (contents == null) {
-            return null;
         }
         Rows names = results.get(results.size() - 1);
         Path base =
@@ -383,7 +377,31 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         for (int i = 0; i < names.size(); i++) {
             logs.add(base.resolveSibling(names.text(i, 0)));
         }
-        return new SurplusFile(tools, contents).keep(probe.serverId(), logs, directory, deadline);
+        if (marker.logReset()) {
+            return keepResetLogs(probe.serverId(), logs, directory, deadline);
+        }
+        if (now.input() != Replication.Input.STOPPED) {
+            throw new EngineException(aim + ": the server still receives from " + now.source() + " (must be sealed)");
+        }
+        SurplusFile.Contents contents = surplus(primaryPosition, probe, now, deadline);
+        return contents == null
+                ? null
+                : new SurplusFile(tools, contents).keep(probe.serverId(), logs, directory, deadline);
+    }
+
+    /** Saves everything that the server has logged since its log was reset; null if that is nothing. */
+    private @Nullable Surplus keepResetLogs(String serverId, List<Path> logs, Path directory, long deadline)
+            throws EngineException {
+        Path newest = logs.get(logs.size() - 1);
+        String lastWrite;
+        try {
+            lastWrite = Files.getLastModifiedTime(newest).toString();
+        } catch (IOException e) {
+            throw new EngineException("saving the transactions since the log reset: reading " + newest + ": " + e, e);
+        }
+        Surplus kept = new SurplusFile(tools, ResetLogSurplus.of(traits().positionKind(), lastWrite))
+                .keep(serverId, logs, directory, deadline);
+        return kept.transactions() == 0 ? null : kept;
     }
 
     @Override

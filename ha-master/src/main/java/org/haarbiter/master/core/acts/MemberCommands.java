@@ -272,7 +272,11 @@ final class MemberCommands {
         TreeMap<String, String> evidence = new TreeMap<>();
         Heard primary = view.heardOf(group.primary());
         var beyond = primary == null ? heard.received() : heard.received().minus(primary.received());
-        if (!beyond.isEmpty()) {
+        if (heard.sighting().rebuilding()) {
+            evidence.put(
+                    "surplus_acknowledged",
+                    "unknown: its position does not identify its data after a log reset or an interrupted rebuild");
+        } else if (!beyond.isEmpty()) {
             evidence.put("surplus", beyond.words());
             evidence.put("surplus_transactions", Long.toString(beyond.transactions()));
             evidence.put(

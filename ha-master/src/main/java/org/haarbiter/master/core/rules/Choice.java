@@ -169,7 +169,7 @@ public final class Choice {
                     best,
                     best.received(),
                     sealed,
-                    "lossless: " + Holders.complete(sealed) + " of "
+                    guarantee(view, sealing) + ": " + Holders.complete(sealed) + " of "
                             + group.followers().size() + " followers are sealed, commits waited for "
                             + group.acknowledgers() + ", and it holds all that any of them has"
                             + (stopped == null ? "" : "; " + stopped));
@@ -195,6 +195,18 @@ public final class Choice {
         return new Hold(
                 "no proof that nothing is lost: " + (gap != null ? gap : noCandidate(sealed)) + restores(view, sealed),
                 Advice.overrides(view));
+    }
+
+    /** What the sealed replicas prove. After a log reset the primary may acknowledge writes that no replica has. */
+    private static String guarantee(View view, Phase.Sealing sealing) {
+        String primary = view.adopted().primary();
+        Heard heard = view.heardOf(primary);
+        boolean reset = sealing.trigger() == Trigger.PRIMARY_RESET
+                || (heard != null && heard.sighting().rebuilding());
+        return reset
+                ? "writes that " + primary + " acknowledged during or after its log reset may be lost (hactl rebuild"
+                        + " saves its new log to a file); earlier writes are kept"
+                : "lossless";
     }
 
     /**

@@ -65,7 +65,7 @@ public enum Rule {
     PRIMARY_HUNG(
             "When the primary's process lives but answers nothing, it is killed and a replica takes over.", Lost::hung),
     PRIMARY_RESET(
-            "When the log of a MySQL or MariaDB primary was reset, a replica takes over, which has everything from before; the old primary must be rebuilt.",
+            "When the log of a MySQL or MariaDB primary was reset, a replica takes over, which has everything from before; later writes may be lost, and the old primary must be rebuilt.",
             Lost::reset),
     PRIMARY_SILENT(
             "When neither the masters nor its replicas hear of the primary any more, a replica takes over.",
