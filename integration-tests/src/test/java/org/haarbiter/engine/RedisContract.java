@@ -141,7 +141,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 .build();
         JedisSocketFactory byName = () -> new DefaultJedisSocketFactory(new HostAndPort(
                         Objects.requireNonNull(cachedName.get()).host(),
-                        cachedName.get().port()))
+                        Objects.requireNonNull(cachedName.get()).port()))
                 .createSocket();
         try (ConnectionPool pool = new ConnectionPool(new ConnectionFactory(byName, account))) {
             assertThatThrownBy(() -> writeThrough(pool)).hasMessageContaining("READONLY");
@@ -165,13 +165,15 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 .socketAddressResolver(new SocketAddressResolver() {
                     @Override
                     public SocketAddress resolve(RedisURI name) {
-                        return new InetSocketAddress(cachedName.get().host(), name.getPort());
+                        return new InetSocketAddress(
+                                Objects.requireNonNull(cachedName.get()).host(), name.getPort());
                     }
                 })
                 .build();
         open.add(() -> resources.shutdown(0, 1, TimeUnit.SECONDS).await());
         RedisURI writeName = RedisURI.Builder.redis(
-                        "cache-rw.test", cachedName.get().port())
+                        "cache-rw.test",
+                        Objects.requireNonNull(cachedName.get()).port())
                 .withAuthentication(Account.APPLICATION.user(), Account.APPLICATION.password())
                 .build();
         try (RedisClient client = RedisClient.create(resources, writeName)) {

@@ -653,17 +653,21 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             });
             assertThat(writeThrough(pool, 1)).isZero();
             // Always after the pool: without a cached login on the server, PyMySQL needs another package for MySQL's.
-            assertThat(python.write(cachedName.get().address(), 3)).isZero();
+            assertThat(python.write(Objects.requireNonNull(cachedName.get()).address(), 3))
+                    .isZero();
             former.engine.drain(Seat.LIMIT);
             awaitRow(next, 3);
             next.engine.promote(new Promotion(2, former.look().received(), 0), () -> true, Seat.LIMIT);
             follow(former, next);
             assertThat(former.engine.disconnectClients(Seat.LIMIT)).isPositive();
             former.await("the pool's return through the cached name", seen -> writeThrough(pool, 2) == READ_ONLY_ERROR);
-            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(-1);
-            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(READ_ONLY_ERROR);
+            assertThat(python.write(Objects.requireNonNull(cachedName.get()).address(), 4))
+                    .isEqualTo(-1);
+            assertThat(python.write(Objects.requireNonNull(cachedName.get()).address(), 4))
+                    .isEqualTo(READ_ONLY_ERROR);
             cachedName.set(next.server);
-            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(READ_ONLY_ERROR);
+            assertThat(python.write(Objects.requireNonNull(cachedName.get()).address(), 4))
+                    .isEqualTo(READ_ONLY_ERROR);
             assertThat(writeThrough(pool, 2))
                     .as("a write without another disconnect")
                     .isNotZero();
@@ -675,8 +679,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         .isNegative();
                 former.engine.disconnectClients(Seat.LIMIT);
             } while (writeThrough(pool, 2) != 0);
-            assertThat(python.write(cachedName.get().address(), 4)).isEqualTo(-1);
-            assertThat(python.write(cachedName.get().address(), 4)).isZero();
+            assertThat(python.write(Objects.requireNonNull(cachedName.get()).address(), 4))
+                    .isEqualTo(-1);
+            assertThat(python.write(Objects.requireNonNull(cachedName.get()).address(), 4))
+                    .isZero();
             awaitRow(former, 2);
             awaitRow(former, 4);
             assertThat(administrator.isValid(0)).isTrue();

@@ -341,10 +341,6 @@ class MastersIT {
         }
     }
 
-    private static StatusView status() {
-        return awaitStatus("is there", LIMIT, s -> true);
-    }
-
     private static Predicate<StatusView> olderBy(long millis) {
         long start = System.nanoTime();
         return s -> System.nanoTime() - start > millis * 1_000_000;
