@@ -87,6 +87,19 @@ final class Outage {
                                     + ranOn.sighting().member() + " has",
                             Advice.overrides(view));
                 }
+                Heard ahead = furtherThanLagging(view, best, full);
+                if (ahead != null) {
+                    return new Hold(
+                            group.primary() + " came back empty, "
+                                    + best.sighting().member()
+                                    + " is beyond the lag limit, and "
+                                    + ahead.sighting().member()
+                                    + " has a higher replication offset",
+                            Advice.run(
+                                    "To accept data loss",
+                                    "promote " + group.name() + " "
+                                            + ahead.sighting().member() + " --accept-data-loss"));
+                }
                 return Choice.choose(
                         view,
                         best,
@@ -139,6 +152,22 @@ final class Outage {
                 .filter(other -> other.sighting().historyComplete()
                         && other.sighting().fitness().lostMillis() < 0)
                 .filter(other -> !restarted.received().covers(other.received()))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * A replica with a higher offset than a candidate that kept running beyond the lag limit; otherwise null. Such a candidate lost
+     * nothing in a restart, but may have been disconnected for any length of time. Offsets are compared as numbers, because a full
+     * resync hides which earlier replication IDs a history continues.
+     */
+    private static @Nullable Heard furtherThanLagging(View view, Heard candidate, List<Heard> replicas) {
+        if (!candidate.sighting().historyComplete() || ranOn(view, candidate)) {
+            return null;
+        }
+        return replicas.stream()
+                .filter(other ->
+                        other.received().transactions() > candidate.received().transactions())
                 .findFirst()
                 .orElse(null);
     }
