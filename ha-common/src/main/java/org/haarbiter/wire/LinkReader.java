@@ -23,6 +23,7 @@ import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.PriorPosition;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicaConnections;
@@ -176,7 +177,8 @@ public final class LinkReader {
                 new Sighting.Contents(
                         message.getHistoryComplete(),
                         message.getRebuilding(),
-                        bounded("sighting.surplus", message.getSurplus(), WireLimits.SENTENCE)),
+                        bounded("sighting.surplus", message.getSurplus(), WireLimits.SENTENCE),
+                        message.getUnconfirmedStart()),
                 (int) positive("sighting.priority", message.getPriority()),
                 peering(message.getPeering()),
                 guard(message.getGuard()),
@@ -235,7 +237,11 @@ public final class LinkReader {
                 positive("sighting.fitness.lost_millis_and_one", message.getLostMillisAndOne()) - 1,
                 message.getEmpty(),
                 message.getRefusesReaders(),
-                message.hasSetup() ? setup(message.getSetup()) : Setup.UNKNOWN);
+                message.hasSetup() ? setup(message.getSetup()) : Setup.UNKNOWN,
+                new PriorPosition(
+                        position("sighting.fitness.prior_position", speaker.positionKind(), message.getPriorPosition()),
+                        positive("sighting.fitness.prior_slack", message.getPriorSlack()),
+                        message.getPriorRolledBack()));
     }
 
     private static Setup setup(SetupMessage message) throws WireException {

@@ -213,6 +213,7 @@ public final class LinkWriter {
                 .setHistoryComplete(sighting.historyComplete())
                 .setPriority(sighting.priority())
                 .setPeering(message(sighting.peering()))
+                .setUnconfirmedStart(sighting.contents().unconfirmedStart())
                 .setRebuilding(sighting.rebuilding())
                 .setSurplus(cut(sighting.surplus()))
                 .setGuard(message(sighting.guard()))
@@ -237,6 +238,9 @@ public final class LinkWriter {
                 .setPurged(fitness.purged())
                 .setLostMillisAndOne(fitness.lostMillis() + 1)
                 .setEmpty(fitness.empty())
+                .setPriorPosition(fitness.prior().position())
+                .setPriorSlack(fitness.prior().slack())
+                .setPriorRolledBack(fitness.prior().rolledBack())
                 .setRefusesReaders(fitness.refusesReaders());
         if (!fitness.setup().equals(Setup.UNKNOWN)) {
             message.setSetup(message(fitness.setup()));

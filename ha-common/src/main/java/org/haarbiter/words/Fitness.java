@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param empty the server holds no data
  * @param refusesReaders the server refuses read-only clients, so none should be sent there; it can be promoted all the same
  * @param setup the accounts and settings that should be as on the primary, and aren't replicated
+ * @param prior the position before the server's last restart, until the server has replicated or taken writes again
  */
 public record Fitness(
         List<Problem> obstacles,
@@ -27,7 +28,8 @@ public record Fitness(
         long lostMillis,
         boolean empty,
         boolean refusesReaders,
-        Setup setup) {
+        Setup setup,
+        PriorPosition prior) {
 
     /** Nothing is known against the server, nor for it. */
     public static final Fitness UNKNOWN = new Fitness(List.of(), Collections.emptySortedMap(), "", -1, false);
@@ -45,7 +47,7 @@ public record Fitness(
             String purged,
             long lostMillis,
             boolean empty) {
-        this(obstacles, unreached, purged, lostMillis, empty, false, Setup.UNKNOWN);
+        this(obstacles, unreached, purged, lostMillis, empty, false, Setup.UNKNOWN, PriorPosition.NONE);
     }
 
     /** The obstacle that forbids managing the server in any role, even on an operator's command; null if there is none. */
@@ -60,21 +62,26 @@ public record Fitness(
 
     /** A copy with other obstacles. */
     public Fitness withObstacles(List<Problem> others) {
-        return new Fitness(others, unreached, purged, lostMillis, empty, refusesReaders, setup);
+        return new Fitness(others, unreached, purged, lostMillis, empty, refusesReaders, setup, prior);
     }
 
     /** A copy with another set of members that can't be followed from here. */
     public Fitness withUnreached(SortedMap<String, Unreached> others) {
-        return new Fitness(obstacles, others, purged, lostMillis, empty, refusesReaders, setup);
+        return new Fitness(obstacles, others, purged, lostMillis, empty, refusesReaders, setup, prior);
     }
 
     /** A copy with this setup of the server. */
     public Fitness withSetup(Setup other) {
-        return new Fitness(obstacles, unreached, purged, lostMillis, empty, refusesReaders, other);
+        return new Fitness(obstacles, unreached, purged, lostMillis, empty, refusesReaders, other, prior);
+    }
+
+    /** A copy with this position from before the last restart. */
+    public Fitness withPrior(PriorPosition other) {
+        return new Fitness(obstacles, unreached, purged, lostMillis, empty, refusesReaders, setup, other);
     }
 
     /** A copy that says whether the server refuses readers. */
     public Fitness withRefusesReaders(boolean refuses) {
-        return new Fitness(obstacles, unreached, purged, lostMillis, empty, refuses, setup);
+        return new Fitness(obstacles, unreached, purged, lostMillis, empty, refuses, setup, prior);
     }
 }

@@ -94,8 +94,15 @@ public record Sighting(
      *     dropped it, until the server has caught up
      * @param rebuilding the server's data is being replaced by a copy of another server's: it isn't whole, and positions mean nothing
      * @param surplus transactions that only this server held and that its agent has saved, as a sentence; empty for none
+     * @param unconfirmedStart this server process has neither caught up with a primary nor been promoted, so it may have started from a
+     *     restored copy. Its agent cannot tell, because the agent's state may be part of that copy
      */
-    public record Contents(boolean historyComplete, boolean rebuilding, String surplus) {}
+    public record Contents(boolean historyComplete, boolean rebuilding, String surplus, boolean unconfirmedStart) {
+        /** The contents of a server whose start is confirmed. */
+        public Contents(boolean historyComplete, boolean rebuilding, String surplus) {
+            this(historyComplete, rebuilding, surplus, false);
+        }
+    }
 
     /** See {@link Speaker#group}. */
     public String group() {
@@ -253,7 +260,7 @@ public record Sighting(
                 replication,
                 epochs,
                 acknowledgements,
-                new Contents(false, rebuilding(), surplus()),
+                new Contents(false, rebuilding(), surplus(), contents.unconfirmedStart()),
                 priority,
                 peering,
                 guard,

@@ -20,6 +20,7 @@ import org.haarbiter.words.PeerRequest;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
 import org.haarbiter.words.Printable;
+import org.haarbiter.words.PriorPosition;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicationStatus;
@@ -71,7 +72,7 @@ public final class RandomWords {
                         count() - 1),
                 new Sighting.Epochs(count(), count(), count(), count(), count()),
                 new Acknowledgements(random.nextInt(66) - 1, random.nextInt(65), count() - 1),
-                new Sighting.Contents(random.nextBoolean(), random.nextBoolean(), text(200)),
+                new Sighting.Contents(random.nextBoolean(), random.nextBoolean(), text(200), random.nextBoolean()),
                 random.nextInt(200),
                 new Peering(maybe(endpoint()), names(), count(), random.nextBoolean(), count() - 1, stamp()),
                 new Guard(any(Guard.Kind.values()), random.nextInt(100_000)),
@@ -84,7 +85,8 @@ public final class RandomWords {
                         count() - 1,
                         random.nextBoolean(),
                         random.nextBoolean(),
-                        new Setup(text(20), texts(), texts())));
+                        new Setup(text(20), texts(), texts()),
+                        new PriorPosition(position(kind), count(), random.nextBoolean())));
     }
 
     private TreeMap<String, String> texts() {

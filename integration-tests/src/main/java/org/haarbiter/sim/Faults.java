@@ -686,7 +686,7 @@ final class Faults {
         });
     }
 
-    private void fenceFromOutside(SimServer server, String who) {
+    void fenceFromOutside(SimServer server, String who) {
         if (server.frozen()) {
             kill(server);
         } else if (server.up()) {

@@ -68,6 +68,13 @@ final class SimAgent extends SimProcess {
 
     private String wholeInstance = "";
 
+    /** The server process that the adoption marker names; set only once the state directory is lost. */
+    private String markedInstance = "";
+
+    /** Receives the masters' answers instead of a core, if this object only stands for the connection of a clone's agent. */
+    @Nullable
+    Consumer<Answer> cloneListener;
+
     /** True while the stop hook is pending. The service manager restarts the agent only after the hook has run. */
     boolean hookPending;
 
@@ -119,16 +126,8 @@ final class SimAgent extends SimProcess {
         promoted = false;
         probe = world.shape.probeFaults() ? new SimProbe(this, world, chance.split("probe")) : null;
         server.meetsNewAgent();
-        boolean survives = server.group.kind == PositionKind.MYSQL_GTID;
-        AgentCore born = new AgentCore(
-                identity,
-                new Traits(server.group.kind.toString(), server.group.kind, survives),
-                LIMITS,
-                chance.next(),
-                stored,
-                heldUntil,
-                wholeInstance,
-                clock());
+        AgentCore born =
+                new AgentCore(identity, traits(), LIMITS, chance.next(), stored, heldUntil, wholeInstance, clock());
         heldUntil = Long.MIN_VALUE;
         core = born;
         int inLife = life();
@@ -140,6 +139,43 @@ final class SimAgent extends SimProcess {
                 }));
         nextBeat = clock();
         proceed(born);
+    }
+
+    /** Empties the state directory of a stopped agent. The marker in the server's data directory stays. */
+    void loseState() {
+        markedInstance = stored.epoch() > 0 ? server.instance() : markedInstance;
+        stored = EpochStamp.NONE;
+        heldUntil = Long.MIN_VALUE;
+        wholeInstance = "";
+    }
+
+    /** The rest of the running agent's lease, in ns. */
+    long leaseNanos() {
+        return core == null ? 0 : core.permissionNanos(clock());
+    }
+
+    /** The core of an agent on a clone of this machine, with a copy of this agent's state. It is never a candidate. */
+    AgentCore cloneAt(String host, long session) {
+        return new AgentCore(
+                new Identity(
+                        identity.group(),
+                        identity.member(),
+                        identity.site(),
+                        new Endpoint(host, 3306),
+                        new Endpoint(host, 7401),
+                        false),
+                traits(),
+                LIMITS,
+                session,
+                stored,
+                Long.MIN_VALUE,
+                wholeInstance,
+                timeline.now());
+    }
+
+    private Traits traits() {
+        PositionKind kind = server.group.kind;
+        return new Traits(kind.toString(), kind, kind == PositionKind.MYSQL_GTID);
     }
 
     void stop(String how) {
@@ -163,6 +199,9 @@ final class SimAgent extends SimProcess {
 
     void answered(SimMaster master, Answer answer) {
         leader = master;
+        if (cloneListener != null) {
+            cloneListener.accept(answer);
+        }
         AgentCore present = core;
         if (present == null) {
             return;
@@ -335,6 +374,7 @@ final class SimAgent extends SimProcess {
 
     private void looked(AgentCore present, Observation seen, long began) {
         present.observed(seen, began);
+        present.adoptedEarlier(markedInstance);
         looking = false;
         if (lookAgain) {
             lookAgain = false;

@@ -23,9 +23,6 @@ final class SimGroup {
     /** The time at which an operator last ordered a promotion. */
     long orderedAt;
 
-    /** True once a server of the group was restored from an older snapshot. */
-    boolean restored;
-
     SimGroup(String name, PositionKind kind, Policy policy, int size, World world) {
         this.name = name;
         this.kind = kind;

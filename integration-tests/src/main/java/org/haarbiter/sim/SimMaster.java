@@ -13,6 +13,7 @@ import org.haarbiter.master.core.Answering;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.hearing.EndpointReport;
+import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.hearing.Testimony;
 import org.haarbiter.master.core.hearing.Testimony.MemberName;
 import org.haarbiter.master.core.rules.Outcome;
@@ -481,6 +482,26 @@ final class SimMaster extends SimProcess {
                 || frozen()
                 || now - lastHeard.getOrDefault(member, Long.MIN_VALUE / 2) >= GAP
                 || now - gapEnded.getOrDefault(member, Long.MIN_VALUE / 2) < LATELY;
+    }
+
+    /** Takes a heartbeat of a clone's agent, and checks that it does not displace an original that keeps reporting. */
+    void heardClone(SimAgent connection, Heartbeat heartbeat) {
+        SimServer original = connection.server;
+        Heard before = arbiter.heardOf(original.group.name).get(original.name);
+        answering.heard(heartbeat, clock(), connection);
+        Heard after = arbiter.heardOf(original.group.name).get(original.name);
+        if (before != null
+                && after != null
+                && before.sighting().address().equals(original.address)
+                && !after.sighting().address().equals(original.address)) {
+            world.count("clone-accepted");
+            world.truth.displacedByClone(this, original, clock() - before.arrivedNanos());
+        }
+        if (arbiter.leading()) {
+            decide(original.group.name);
+            sendAnswers();
+            confirm();
+        }
     }
 
     void heard(SimAgent agent, Heartbeat heartbeat) {

@@ -17,6 +17,7 @@ import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.Fitness;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.PriorPosition;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicaConnections;
@@ -132,13 +133,22 @@ final class SimServer extends SimProcess {
     /** The loss that restarts have caused on this server, as its agent knows it; -1 if unknown. */
     private long lostMillis = -1;
 
+    /** For Redis: what the agent recorded before a restart from the append-only file. */
+    private PriorPosition prior = PriorPosition.NONE;
+
+    /** For Redis: true if the next start loads a restored append-only file. */
+    private boolean restoredFile;
+
+    /** True from a restore until the server replicates or takes writes. */
+    boolean restored;
+
     private boolean followedSinceStart;
 
     /** For Redis: true if the server has followed a source or taken writes since its start, so that only the next restart counts. */
     private boolean caughtUp = true;
 
     /** For MySQL: true if {@code relay_log_recovery} is on, as on many servers. */
-    private final boolean restartDrops;
+    boolean restartDrops;
 
     /** For MySQL: true if the server is offline, which cuts off clients and replicas. */
     private boolean offline;
@@ -328,8 +338,14 @@ final class SimServer extends SimProcess {
     private void recoverRedis() {
         master = false;
         source = null;
-        int keeps = chance.below(3);
-        lostMillis = keeps == 2 && (caughtUp || lostMillis == 0) ? 0 : -1;
+        int keeps = restoredFile ? 2 : chance.below(3);
+        restoredFile = false;
+        if (keeps != 2) {
+            prior = PriorPosition.NONE;
+        } else if (caughtUp || prior.equals(PriorPosition.NONE)) {
+            prior = new PriorPosition(offset(), 0, false);
+        }
+        lostMillis = keeps == 2 && (caughtUp || lostMillis == 0) && !prior.rolledBack() ? 0 : -1;
         caughtUp = false;
         int kept = keeps == 0 ? 0 : keeps == 1 ? Math.max(0, log.size() - chance.below(40)) : log.size();
         restarted = !log.isEmpty();
@@ -354,10 +370,65 @@ final class SimServer extends SimProcess {
         return log.size();
     }
 
-    /** Replaces the data of a stopped SQL primary by a snapshot that was taken when its log had this length. */
-    void restore(int logLength) {
-        keep(List.copyOf(log.subList(0, Math.min(logLength, log.size()))));
+    /** The transactions that a restore to this log length would erase. */
+    List<Long> erasedBy(int logLength) {
+        List<Long> erased = new ArrayList<>(log.subList(logLength, log.size()));
+        erased.addAll(relay);
+        return erased;
+    }
+
+    /** True if a snapshot of this log length is a plain prefix of the server's present history, which is all that is modelled. */
+    boolean canRestore(int logLength) {
+        return logLength > Math.max(1, olderEnd)
+                && logLength < log.size()
+                && own.isEmpty()
+                && !brokenApplier
+                && !rebuilding;
+    }
+
+    /** True if the position includes this transaction of the server's log. */
+    boolean includes(Position position, long transaction) {
+        String text = redis()
+                ? Integer.toHexString(history) + ":" + (log.indexOf(transaction) + 1)
+                : mysql()
+                        ? group.uuids[origin(transaction)] + ":" + sequence(transaction)
+                        : "0-" + text(transaction).replace(':', '-');
+        return position.covers(group.kind.parse(text));
+    }
+
+    /**
+     * Replaces the data of a stopped server by a snapshot that was taken when its log had this length.
+     *
+     * @param withAgentState true if the snapshot includes the agent's record of a Redis server's append-only file
+     */
+    void restore(int logLength, boolean withAgentState) {
+        String before = offset();
+        keep(List.copyOf(log.subList(0, logLength)));
         unacknowledgedAtCrash = 0;
+        restored = true;
+        if (redis()) {
+            restoredFile = true;
+            prior = new PriorPosition(withAgentState ? offset() : before, 0, !withAgentState);
+            caughtUp = false;
+            lostMillis = 0;
+        }
+    }
+
+    /** What the agent of a clone sees: this server's present data in another, fenced process. */
+    Observation lookAtClone() {
+        return new Observation(
+                new ServerStatus(ServerState.RUNNING, "", "clone-of-" + instance(), uuid, "1", false),
+                new ReplicationStatus(source, false, true, receivedText(), appliedText(), 0, -1),
+                new Acknowledgements(0, 0, 0),
+                false,
+                List.of(),
+                false,
+                Observation.USUAL_PRIORITY,
+                null,
+                Fitness.UNKNOWN,
+                true,
+                false,
+                0);
     }
 
     private void keep(List<Long> all) {
@@ -459,7 +530,9 @@ final class SimServer extends SimProcess {
 
     /** Replaces the server's data by a copy of another server's. */
     void provision(SimServer from) {
+        restored = false;
         if (redis()) {
+            prior = PriorPosition.NONE;
             copy(from.log, from.history);
             rebuilding = false;
             group.world.timeline.note(name + " holds a copy of " + from.name + "'s: " + offset());
@@ -598,6 +671,7 @@ final class SimServer extends SimProcess {
         }
         dump = next;
         parted = false;
+        restored = false;
         copied = !next.copying;
         caughtUp |= copied;
         sourceHeardAt = timeline.now();
@@ -837,12 +911,6 @@ final class SimServer extends SimProcess {
         return ReplicaConnections.of(attached(), connections);
     }
 
-    /** True if a position that this server has reported includes a transaction that it wrote. */
-    boolean includes(Position position, long transaction) {
-        return position.covers(group.kind.parse(
-                mysql() ? uuid + ":" + sequence(transaction) : "0-" + number + "-" + sequence(transaction)));
-    }
-
     /** Takes a write and acknowledges it at once, if the required number of replicas is attached. */
     private void writeUnlessAlone() {
         if (attached() < required) {
@@ -971,6 +1039,7 @@ final class SimServer extends SimProcess {
         writable = true;
         loggedAtOpening = log.size();
         group.world.truth.opened(this, epoch);
+        restored = false;
     }
 
     /** Begins a new history if the server is being promoted. A server that was primary all the time keeps its history. */
@@ -1178,14 +1247,17 @@ final class SimServer extends SimProcess {
                 Observation.USUAL_PRIORITY,
                 null,
                 new Fitness(
-                        brokenApplier
-                                ? List.of(Problem.warning(
-                                        ProblemCode.APPLIER_ERROR, "The applier thread stopped with error 1062.", ""))
-                                : List.of(),
-                        unreached(),
-                        "",
-                        mysql() ? -1 : lostMillis,
-                        redis() && log.isEmpty()),
+                                brokenApplier
+                                        ? List.of(Problem.warning(
+                                                ProblemCode.APPLIER_ERROR,
+                                                "The applier thread stopped with error 1062.",
+                                                ""))
+                                        : List.of(),
+                                unreached(),
+                                "",
+                                mysql() ? -1 : lostMillis,
+                                redis() && log.isEmpty())
+                        .withPrior(caughtUp ? PriorPosition.NONE : prior),
                 true,
                 restartDrops,
                 0);

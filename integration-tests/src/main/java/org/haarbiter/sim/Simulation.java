@@ -30,7 +30,7 @@ public final class Simulation {
 
     private static final int ISOLATION_STEP = 20;
 
-    /** Seeds that end in this digit also restore primaries from older snapshots. */
+    /** Seeds that end in this digit also have {@link RestoreFaults}. */
     static final int RESTORE_FAULTS_FIRST_SEED = 7;
 
     static final int RESTORE_FAULTS_STEP = 10;

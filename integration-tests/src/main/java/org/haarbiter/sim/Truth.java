@@ -6,6 +6,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.haarbiter.master.core.hearing.Heard;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Durability;
@@ -43,6 +44,10 @@ final class Truth {
     /** The slack on the lag bound. A position is older than the moment at which it was heard, by one probe and a slow link. */
     private static final long BOUND_SLACK_MILLIS = 1_200;
 
+    static final String RESTORED_OPENED = "25 a restored member wipes nobody";
+    static final String CLONE_ACCEPTED = "26 a clone displaces nobody";
+
+    private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
     private static final long TURN_NANOS = 4_000_000_000L;
     private static final long SILENCE_NANOS = 500_000_000;
     private static final long SLACK_NANOS = 100_000_000;
@@ -83,6 +88,18 @@ final class Truth {
 
         /** The primary's report on which the leader based each proposal, in seeds with {@link OutsiderFaults}. */
         final IdentityHashMap<Entry, Heard> reports = new IdentityHashMap<>();
+
+        /** The transactions that restores have taken from a server. */
+        final TreeSet<Long> erased = new TreeSet<>();
+
+        /** Those of {@link #erased} that the masters had not heard of. The guarantee does not cover them. */
+        final TreeSet<Long> unreported = new TreeSet<>();
+
+        /** True if, since a primary last opened, a candidate was chosen because all members were back and none had more. */
+        boolean comparedAll;
+
+        /** How long the switch had taken when the newest candidate was chosen. */
+        long choiceNanos;
 
         boolean lossAccepted;
         long lossEpoch;
@@ -218,7 +235,9 @@ final class Truth {
                 world.count("data-loss-accepted");
             }
         }
-        if (entry instanceof SwitchEntries.CandidateChosen && was != null) {
+        if (entry instanceof SwitchEntries.CandidateChosen chosen && was != null) {
+            about.comparedAll |= chosen.proof().startsWith("all servers of the group are back");
+            about.choiceNanos = Math.max(0, world.timeline.now() - about.switchingSince);
             about.followers = was.followers().stream().map(Member::name).toList();
         }
         if (is.phase() instanceof Phase.Promoting
@@ -409,6 +428,47 @@ final class Truth {
         }
     }
 
+    /** Records the transactions that a restore takes from a server, and those of them that no master can miss. */
+    void restored(SimServer server, List<Long> erased, List<Long> unreported) {
+        known(server.group.name).erased.addAll(erased);
+        known(server.group.name).unreported.addAll(unreported);
+    }
+
+    /**
+     * Checks that a restored server of a group without the lossless proof isn't opened in preference to a replica that has what the restore
+     * erased. After a long wait, the masters may go on without replicas that stay away.
+     */
+    private void notPromotedOnItsOwnWord(Known about, SimServer server, long epoch) {
+        if (!server.restored
+                || server.group.lossless()
+                || (about.lossAccepted && epoch >= about.lossEpoch)
+                || about.choiceNanos >= REPLICA_WAIT_NANOS) {
+            return;
+        }
+        for (String name : about.followers) {
+            for (long transaction : about.erased) {
+                if (!server.holds(transaction)
+                        && server.group.server(name).holds(transaction)
+                        && !about.unreported.contains(transaction)) {
+                    throw violated(
+                            RESTORED_OPENED,
+                            server.name + " was restored and opened under epoch " + epoch + " without "
+                                    + SimServer.text(transaction) + ", which its replica " + name + " has");
+                }
+            }
+        }
+    }
+
+    /** Checks a master that has accepted a clone's agent in place of the original's, which it last heard this long ago. */
+    void displacedByClone(SimMaster master, SimServer original, long quietNanos) {
+        if (quietNanos < SILENCE_NANOS - SLACK_NANOS) {
+            throw violated(
+                    CLONE_ACCEPTED,
+                    master.name + " accepted a clone of " + original.name + ", whose agent reported "
+                            + quietNanos / 1_000_000 + " ms ago");
+        }
+    }
+
     /** Records and checks that a server has opened writes. */
     void opened(SimServer server, long epoch) {
         SimGroup group = server.group;
@@ -431,6 +491,7 @@ final class Truth {
         }
         if (epoch > about.openedEpoch) {
             keptItsHistory(about, server, epoch);
+            notPromotedOnItsOwnWord(about, server, epoch);
         }
         about.openedEpoch = epoch;
         about.newestOpened = server;
@@ -443,11 +504,16 @@ final class Truth {
             about.lossAccepted = false;
             about.diverged = true;
         }
-        if ((group.kind == PositionKind.MARIADB_GTID || group.restored)
-                && about.acknowledged.removeIf(t -> group.servers.stream().noneMatch(any -> any.holds(t)))) {
-            // A restart or a restore took it from each server that had it.
+        // A restart or a restore took it from each server that had it. After a restore, only comparing all members may
+        // accept that.
+        boolean comparedAll = about.comparedAll;
+        about.comparedAll = false;
+        if (about.acknowledged.removeIf(
+                t -> (group.kind == PositionKind.MARIADB_GTID || (comparedAll && about.erased.contains(t)))
+                        && group.servers.stream().noneMatch(any -> any.holds(t)))) {
             world.count("acknowledged-and-nowhere");
         }
+        about.acknowledged.removeIf(t -> about.unreported.contains(t) && !server.holds(t));
         for (long transaction : about.acknowledged) {
             if (!server.holds(transaction)) {
                 throw violated(

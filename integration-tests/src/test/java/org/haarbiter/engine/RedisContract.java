@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Following;
 import org.haarbiter.agent.engine.Observation;
@@ -623,6 +624,53 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         follow();
         awaitRow(seats.get(1), 4);
         seats.get(1).await("as mended", seen -> seen.priority() == Observation.USUAL_PRIORITY);
+    }
+
+    /** The restored file is from before a rewrite, and larger than the current one, so its size does not give it away. */
+    @Test
+    void aRestoredAppendOnlyFileIsDetected() throws Exception {
+        ServerPlan plan = ServerPlan.of("restored", new Endpoint(addressPrefix() + 1, 24_316), 1, work)
+                .with(List.of("appendonly yes", "appendfsync always"));
+        ReplicatedGroup<RedisServer> group =
+                ReplicatedGroup.start(List.of(plan), one -> new RedisServer(one, program()));
+        open.add(group);
+        RedisServer server = group.servers().get(0);
+        Seat<RedisServer> seat = seat(server, Account.AGENT.password());
+        seats.add(seat);
+        seat.awaitState(ServerState.RUNNING);
+        seat.engine.promote(new Promotion(1, "", 0), () -> true, Seat.LIMIT);
+        Path files = server.dataDir().resolve("appendonlydir");
+        Path backup = Files.createDirectory(work.resolve("backup"));
+        try (Jedis root = server.connect(Account.ROOT)) {
+            root.set("key", "old".repeat(10_000));
+            try (Stream<Path> all = Files.list(files)) {
+                for (Path file : all.toList()) {
+                    Files.copy(file, backup.resolve(file.getFileName()));
+                }
+            }
+            root.set("key", "new");
+            root.bgrewriteaof();
+            seat.await("the rewrite", seen -> root.info("persistence").contains("aof_rewrite_in_progress:0"));
+            root.set("other", "new");
+        }
+        Observation before = seat.look();
+
+        server.restart();
+        Observation restarted = seat.await(
+                "a restart",
+                seen -> !seen.instance().equals(before.instance())
+                        && !seen.fitness().prior().position().isEmpty());
+        assertThat(restarted.fitness().prior().position()).isEqualTo(before.received());
+        assertThat(restarted.fitness().prior().rolledBack()).isFalse();
+
+        server.kill9();
+        server.awaitEnd(Seat.LIMIT);
+        Files.move(files, work.resolve("replaced"));
+        Files.move(backup, files);
+        server.start();
+        Observation restored =
+                seat.await("the restore", seen -> seen.fitness().prior().rolledBack());
+        assertThat(restored.fitness().prior().position()).isEqualTo(before.received());
     }
 
     private void follow() throws Exception {

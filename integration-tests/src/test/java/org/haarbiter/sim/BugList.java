@@ -33,8 +33,20 @@ final class BugList {
                 invariant);
     }
 
+    /** A mutant that needs {@link RestoreFaults}, and that must break the given invariant. */
+    private static Bug restoreBug(String story, String invariant, String file, String right, String wrong) {
+        return new Bug(
+                story,
+                file,
+                List.of(right, wrong),
+                Simulation.RESTORE_FAULTS_FIRST_SEED,
+                Simulation.RESTORE_FAULTS_STEP,
+                2_000,
+                invariant);
+    }
+
     /** A mutant that only the seeds with restored masters can catch. */
-    private static Bug restoreBug(String story, String file, String right, String wrong) {
+    private static Bug masterRestoreBug(String story, String file, String right, String wrong) {
         return new Bug(
                 story,
                 file,
@@ -58,17 +70,17 @@ final class BugList {
     }
 
     static final List<Bug> USUAL = List.of(
-            restoreBug(
+            masterRestoreBug(
                     "restored masters ignore an agent that knows more than the log",
                     master("hearing/EpochReports"),
                     "if (!group.knows(report.stamp)) {",
                     "if (report.stamp.epoch() < 0) {"),
-            restoreBug(
+            masterRestoreBug(
                     "restored masters act before enough agents have reported",
                     master("hearing/EpochReports"),
                     "return confirmed || enoughReported(group);",
                     "return true;"),
-            restoreBug(
+            masterRestoreBug(
                     "restored masters adopt a group below the epoch that its agents have stored",
                     master("state/MemberEntries"),
                     "Math.max(reportedEpoch, former",
@@ -85,14 +97,48 @@ final class BugList {
                     "an outsider's acks stop mattering before the replicas have caught up",
                     "return replicasCaughtUp(view)",
                     "return view.in(ServerState.RUNNING, group.primary())"),
-            new Bug(
+            restoreBug(
                     "a restarted primary is trusted without its replicas, though it was restored from a snapshot",
+                    LOST_WRITE,
                     master("rules/Holders"),
-                    List.of(" && !needsReplicasProof(group, primary);", ";"),
-                    Simulation.RESTORE_FAULTS_FIRST_SEED,
-                    Simulation.RESTORE_FAULTS_STEP,
-                    2_000,
-                    LOST_WRITE),
+                    "needsReplicasProof(view.adopted(), primary) || awaitsComparison(view, primary);",
+                    "!view.adopted().losslessByAcknowledgements() && awaitsComparison(view, primary);"),
+            restoreBug(
+                    "a restarted master counts a restored replica in the lossless proof",
+                    LOST_WRITE,
+                    master("rules/Holders"),
+                    "&& !mayBeRestored(view, h, sealed)",
+                    ""),
+            restoreBug(
+                    "a restored primary of a group that is not lossless does not wait for its replicas",
+                    Truth.RESTORED_OPENED,
+                    master("rules/Holders"),
+                    " || awaitsComparison(view, primary);",
+                    ";"),
+            restoreBug(
+                    "a Redis primary that was restored from an older append-only file is trusted to have kept everything",
+                    Truth.RESTORED_OPENED,
+                    master("rules/Outage"),
+                    "if (rolledBack(old, sealed)) {",
+                    "if (false) {"),
+            restoreBug(
+                    "a clone's agent displaces the live agent",
+                    Truth.CLONE_ACCEPTED,
+                    master("hearing/Voices"),
+                    "if (s.instance().equals(voice.instance) || (sameAddress && voice.exited)) {",
+                    "if (true) {"),
+            restoreBug(
+                    "a fenced clone proves that the original primary takes no writes",
+                    "1 one writer",
+                    master("rules/Stopped"),
+                    "from == null || !Holders.mayBeClone(view, from);",
+                    "true;"),
+            restoreBug(
+                    "an agent that lost its state directory leaves a partitioned primary writable",
+                    "1 one writer",
+                    agent("Fences"),
+                    "tookOrders = true;",
+                    ""),
             probeBug(
                     "a partial probe response confirms a seal with an old position",
                     LOST_WRITE,
@@ -273,8 +319,8 @@ final class BugList {
             bug(
                     "a history that a restart has shortened is taken for whole",
                     master("rules/Holders"),
-                    "return sealed.stream().filter(h -> h.sighting().historyComplete()).count();",
-                    "return sealed.size();",
+                    "h.sighting().historyComplete() && !mayBeRestored(view, h, sealed) && !mayBeClone(view, h)",
+                    "true",
                     12_000),
             bug(
                     "the drained primary's position is taken before it is drained",
@@ -307,12 +353,12 @@ final class BugList {
                     "this.complete = traits.historySurvivesRestart() || knownEpoch == 0;",
                     "this.complete = true;",
                     12_000),
-            bug(
+            restoreBug(
                     "a MySQL replica that drops its relay log at each start says that it is whole",
+                    LOST_WRITE,
                     agent("History"),
                     "complete &= !now.restartDrops()\n",
-                    "complete &= now.told()\n",
-                    12_000),
+                    "complete &= now.told()\n"),
             bug(
                     "a restarted primary may open under the epoch of the process before",
                     master("rules/Goals"),

@@ -290,6 +290,11 @@ public final class AgentCore {
         if (present == null || present.role() != wish.role() || present.epoch() != wish.epoch()) {
             steps.goalChanged(wish);
         }
+        if (wish.role() == Role.OBSERVE) {
+            history.toldToObserve();
+        } else if (present == null && wish.role() != Role.PRIMARY) {
+            promises.memberBeforeStart();
+        }
         peers.leaderAnswered();
         if (wish.role() == Role.REPLICA) {
             // The log has it.
@@ -518,7 +523,8 @@ public final class AgentCore {
                         steps.acknowledgersRequired(server, probes.toldNanos()),
                         server.waitingMillis(),
                         server.acknowledgements().replicas()),
-                new Sighting.Contents(history.complete() && !rebuilding, rebuilding, surplus),
+                new Sighting.Contents(
+                        history.complete() && !rebuilding, rebuilding, surplus, !history.startConfirmed()),
                 identity.electable() && !rebuilding ? server.priority() : 0,
                 promises.peering(wish, stamp, clocks.nanos()),
                 Guard.NONE,

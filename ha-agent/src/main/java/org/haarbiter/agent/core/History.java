@@ -30,6 +30,12 @@ final class History {
 
     private boolean sourceSeen;
 
+    /** See {@link #startConfirmed}. */
+    private boolean startConfirmed;
+
+    private boolean goalSeen;
+    private boolean toldToObserve;
+
     /** The position that this process held when its history was last whole; empty while it is whole, or if it was never seen whole. */
     private String lacks = "";
 
@@ -65,13 +71,23 @@ final class History {
         return complete;
     }
 
+    /**
+     * True if this server process has caught up with a primary, was promoted, or ran before its member was adopted. Until then a restart
+     * cannot be told from a restore. A stream makes good what a restore takes from a member that it feeds.
+     */
+    boolean startConfirmed() {
+        return startConfirmed || traits.positionKind().streamed();
+    }
+
     boolean caughtUp() {
         return caughtUp;
     }
 
     /** The state of the history that this member's next agent must know; empty if that agent may keep what it knows. */
     String told(@Nullable Observation server) {
-        return lostBefore ? AgentCore.LOST : complete && !unheard && server != null ? server.instance() : "";
+        return lostBefore
+                ? AgentCore.LOST
+                : complete && startConfirmed() && !unheard && server != null ? server.instance() : "";
     }
 
     /** Checks that the server still holds what it held. Somebody, or a command, may stop it in a way that drops what wasn't applied yet. */
@@ -95,6 +111,7 @@ final class History {
 
     /** The server has another process. */
     void restarted() {
+        startConfirmed = false;
         caughtUp = false;
         catchesUpTo = "";
         complete &= traits.historySurvivesRestart();
@@ -106,8 +123,14 @@ final class History {
 
     /** Records that the server takes writes by order of the masters, who have made sure of what it holds. */
     void opened() {
+        startConfirmed = true;
         complete = true;
         lacks = "";
+    }
+
+    /** Records that the masters do not know this member yet. They may adopt it before the next probe. */
+    void toldToObserve() {
+        toldToObserve = true;
     }
 
     /** Records that the server begins to follow, which begins its relay logs anew. */
@@ -133,10 +156,12 @@ final class History {
                     now.source() != null && !now.receiving() && !now.received().isEmpty();
             complete &= traits.historySurvivesRestart() || !idleReplica;
             complete |= now.instance().equals(wholeInstance);
+            startConfirmed |= now.instance().equals(wholeInstance);
             // Whoever was at work before this agent goes on serving readers.
             caughtUp = before == null && now.receiving() && !now.fitness().empty();
         }
         if (wish != null) {
+            confirmStart(now, wish);
             noticeCatchingUp(now, wish);
             noticeKept(now, wish);
             if (!complete
@@ -147,6 +172,23 @@ final class History {
             }
         }
         lostBefore &= !complete;
+    }
+
+    private void confirmStart(Observation now, Goal wish) {
+        // The masters give the primary's goal only to the process that they promoted.
+        boolean stillPrimary = !goalSeen && wish.role() == Role.PRIMARY && now.writable();
+        boolean notAdopted = neverAdopted && (wish.role() == Role.OBSERVE || (!goalSeen && toldToObserve));
+        if (stillPrimary || notAdopted) {
+            startConfirmed = true;
+        } else if (neverAdopted && !goalSeen && !startConfirmed) {
+            // The masters know this member, so its state directory was lost, and with it what a restart has dropped.
+            complete &= traits.historySurvivesRestart() && (!now.restartDrops() || now.source() == null);
+        }
+        goalSeen = true;
+        startConfirmed = startConfirmed
+                || (now.receiving()
+                        && !wish.primaryPosition().isEmpty()
+                        && covers(now.received(), wish.primaryPosition()));
     }
 
     private void noticeCatchingUp(Observation now, Goal wish) {

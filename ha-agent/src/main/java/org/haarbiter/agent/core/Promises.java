@@ -18,6 +18,7 @@ final class Promises {
     private final Identity identity;
     private final AgentLimits limits;
     private final long longestMillis;
+    private final long startNanos;
     private long rememberedEpoch;
     private long untilNanos = Long.MIN_VALUE;
     /** The time of the last granted request from a primary that takes writes. */
@@ -33,10 +34,18 @@ final class Promises {
         this.identity = identity;
         this.limits = limits;
         this.longestMillis = longestMillis;
+        this.startNanos = nowNanos;
         this.rememberedEpoch = knownEpoch;
         if (knownEpoch > 0) {
             // What an earlier process of this agent promised isn't known.
             promise(longestMillis, nowNanos);
+        }
+    }
+
+    /** Records that the masters know this member already. If the state directory was lost, an earlier agent's promise may still run. */
+    void memberBeforeStart() {
+        if (rememberedEpoch == 0 && identity.agent() != null) {
+            promise(longestMillis, startNanos);
         }
     }
 

@@ -1234,6 +1234,14 @@ final class GroupReading {
                         Problem.sentence(
                                 "The primary is not writable" + (s.detail().isEmpty() ? "" : ": " + s.detail())),
                         "Run 'hactl why " + name + "' to see what the arbiter is waiting for."));
+            } else if (steady
+                    && last.lostAppliedTransactions()
+                    && !last.received().isEmpty()) {
+                found.add(
+                        Problem.critical(
+                                ProblemCode.PRIMARY_ROLLED_BACK,
+                                "The primary has less data than it reported before, as after a restore from a snapshot.",
+                                "Fail over to a member that has the newer data, or wait until the stream has been applied again."));
             }
             return;
         }

@@ -62,7 +62,7 @@ final class GroupMemory {
 
     private final TreeMap<String, Long> granted = new TreeMap<>();
     private final PositionHistory history = new PositionHistory();
-    private final HighWaterMarks marks = new HighWaterMarks();
+    private final HighWaterMarks marks;
     private final SwitchTimes times = new SwitchTimes();
     private final Returns returns = new Returns();
 
@@ -105,6 +105,7 @@ final class GroupMemory {
         this.silenceNanos = Limits.nanos(limits.silenceMillis());
         this.longWaitMillis = limits.waits().noAcknowledgerMillis() / 2;
         this.attention = new Attention(name, silenceNanos);
+        this.marks = new HighWaterMarks(silenceNanos);
         this.writes = new WriteAvailabilityTracker(silenceNanos);
     }
 
@@ -172,13 +173,12 @@ final class GroupMemory {
                             .add(arrivedNanos - last.arrivedNanos(), arrivedNanos);
                 }
                 Heard next = Heard.next(last, said, arrivedNanos, looked);
-                if (group != null) {
-                    next = marks.check(group, next, heard.get(group.primary()));
-                }
+                next = marks.check(group, next, group == null ? null : heard.get(group.primary()));
                 remember(next);
                 if (last == null
                         || !goesOn
                         || next.lostAppliedTransactions() != last.lostAppliedTransactions()
+                        || (next.lostAppliedTransactions() && said.openEpoch() > 0)
                         || isNews(last, next.sighting(), arrivedNanos)) {
                     attention.news();
                 }
@@ -224,7 +224,10 @@ final class GroupMemory {
             writes.primaryReported(now);
             confirmByPrimary(group);
         }
-        if (group != null && member.equals(group.primary()) && now.sighting().openEpoch() == group.epoch()) {
+        if (group != null
+                && member.equals(group.primary())
+                && now.sighting().openEpoch() == group.epoch()
+                && !now.lostAppliedTransactions()) {
             history.add(
                     now.lookedNanos(), now.received(), now.sighting().received().length());
         }

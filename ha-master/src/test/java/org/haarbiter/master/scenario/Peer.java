@@ -14,6 +14,7 @@ import org.haarbiter.words.Guard;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Peering;
 import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.PriorPosition;
 import org.haarbiter.words.Problem;
 import org.haarbiter.words.ProblemCode;
 import org.haarbiter.words.ReplicaConnections;
@@ -33,7 +34,7 @@ final class Peer {
             "state, detail, restart, agent, site, address, writable, source, receiving, applying, probed, heard, lag, received, applied,"
                     + " accepted, sealed, fenced, open, attached, connections, required, waiting, complete, electable, priority, engine, listens, remembered, stored, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
-                    + " readers, version, uncopied, maxmemory, overfull";
+                    + " unconfirmed, prior, slack, rolled-back, readers, version, uncopied, maxmemory, overfull";
 
     private final String group;
     private final String name;
@@ -49,6 +50,8 @@ final class Peer {
     private boolean reached = true;
     private long lostMillis = -1;
     private boolean empty;
+    private boolean unconfirmed;
+    private PriorPosition prior = PriorPosition.NONE;
     private boolean refusesReaders;
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -180,6 +183,13 @@ final class Peer {
                 state = reached ? ServerState.RUNNING : ServerState.UNKNOWN;
             }
             case "lost" -> lostMillis = value.equals("unknown") ? -1 : line.millis(value, "a time");
+            case "unconfirmed" -> unconfirmed = line.yesOrNo(value, setting);
+            case "prior" -> prior = new PriorPosition(value, prior.slack(), prior.rolledBack());
+            case "slack" ->
+                prior = new PriorPosition(
+                        prior.position(), line.number(value, "a number of bytes"), prior.rolledBack());
+            case "rolled-back" ->
+                prior = new PriorPosition(prior.position(), prior.slack(), line.yesOrNo(value, setting));
             case "empty" -> empty = line.yesOrNo(value, setting);
             case "readers" -> refusesReaders = !line.yesOrNo(value, setting);
             case "site" -> site = value;
@@ -260,6 +270,8 @@ final class Peer {
                 sourceHeardMillis = -1;
                 required = goal.acknowledgers();
                 complete = true;
+                unconfirmed = false;
+                prior = PriorPosition.NONE;
             }
             case REPLICA -> {
                 open = 0;
@@ -361,7 +373,7 @@ final class Peer {
                                 connections == null
                                         ? ReplicaConnections.UNKNOWN
                                         : ReplicaConnections.of(attached, connections)),
-                        new Sighting.Contents(complete, rebuilding, surplus),
+                        new Sighting.Contents(complete, rebuilding, surplus, unconfirmed),
                         priority,
                         peering(),
                         Guard.NONE,
@@ -369,6 +381,7 @@ final class Peer {
                         problems,
                         new Fitness(obstacles, unreached, Letters.spell(purged), lostMillis, empty)
                                 .withRefusesReaders(refusesReaders)
+                                .withPrior(prior)
                                 .withSetup(setup)));
     }
 

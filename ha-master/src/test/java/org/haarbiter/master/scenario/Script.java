@@ -76,7 +76,7 @@ final class Script {
     private static final long WALL_AT_START = 1_000_000_000_000L;
     private static final String VERBS =
             "limits, leader, deposed, cut, steady, hear, send, arrive, obey, wait, frozen, commit, fail, replay, names,"
-                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, confirm, schedule, unschedule, hook, site, downtime, why, show, outage, restart, backup, restore, repair, problems, dns";
+                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, confirm, schedule, unschedule, hook, site, downtime, why, show, outage, restart, reboot, apply, backup, restore, repair, problems, dns";
 
     private static final MasterFacts FACTS = new MasterFacts(
             "test",
@@ -234,7 +234,9 @@ final class Script {
             case "why" -> why(line);
             case "show" -> show(line);
             case "outage" -> outage(line);
-            case "restart" -> restart(line);
+            case "restart" -> restart(line).applied(state, nanos());
+            case "reboot" -> restart(line);
+            case "apply" -> masters.values().forEach(master -> master.applied(state, nanos()));
             case "backup" -> backup = state;
             case "restore" -> restore(line);
             case "repair" ->
@@ -777,8 +779,8 @@ final class Script {
         }
     }
 
-    /** A master restarts as a follower, and knows only what its snapshot says. */
-    private void restart(Line line) {
+    /** A master restarts as a follower, and has not applied its snapshot yet. */
+    private Arbiter restart(Line line) {
         String name = master(line);
         line.atMost(1);
         if (masters.get(name) == leader) {
@@ -791,8 +793,8 @@ final class Script {
             throw new UncheckedIOException(e);
         }
         Arbiter restarted = new Arbiter(limits, Masters.ALONE, nanos());
-        restarted.applied(state, nanos());
         masters.put(name, restarted);
+        return restarted;
     }
 
     /** All masters start again with the state of the last {@code backup}, or empty if there was none. */

@@ -59,7 +59,9 @@ final class Checkpoints {
             long position = Math.max(0, source.path("position").asLong(0));
             long end = Math.max(position, source.path("end").asLong(0));
             Partition before = partitions.get(name);
-            if (before == null) {
+            // A checkpoint that went back came from a snapshot, so its end is not the consumer's answer to a recent
+            // request.
+            if (before == null || position < before.position() || end < before.end()) {
                 partitions.put(name, new Partition(position, end, version, nowNanos, Long.MIN_VALUE));
             } else if (!before.version().equals(version)) {
                 partitions.put(name, new Partition(position, end, version, nowNanos, before.changedNanos()));

@@ -6,7 +6,9 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.Durable;
+import org.haarbiter.words.PriorPosition;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,6 +40,7 @@ final class Keeping {
 
     private final Path directory;
     private final Path file;
+    private final AofRollbackDetector rollbacks;
     private volatile @Nullable Note note;
     private @Nullable Note saved;
 
@@ -48,7 +51,9 @@ final class Keeping {
 
     private boolean urgent;
 
-    Keeping(Path stateDirectory) {
+    /** @param dataDirectory supplies the server's working directory; null while it is unknown */
+    Keeping(Path stateDirectory, Supplier<@Nullable Path> dataDirectory) {
+        this.rollbacks = new AofRollbackDetector(stateDirectory, dataDirectory);
         this.directory = stateDirectory;
         this.file = stateDirectory.resolve("persistence");
         this.note = read();
@@ -104,12 +109,21 @@ final class Keeping {
         }
         boolean accepted = !info.closed() && nanos - openNanos > ACCEPTED_NANOS;
         boolean caughtUp = (before != null && same && before.caughtUp()) || follows || accepted;
+        rollbacks.observe(instance, info, whole ? live.flushes() : null, caughtUp, nanos);
+        if (rollbacks.prior(instance).rolledBack()) {
+            lost = -1;
+        }
         Note now = new Note(instance, lost, whole ? live.flushes() : NOTHING, caughtUp);
         if (!now.equals(before)) {
             note = now;
         }
         urgent |= wholeBefore && !whole;
         return lost;
+    }
+
+    /** The position of this server process's data before its start; see {@link AofRollbackDetector}. */
+    PriorPosition prior(String instance) {
+        return rollbacks.prior(instance);
     }
 
     /** True if the saved note has come to promise too much since the last call. It must be saved soon: a power cut may be next. */
@@ -143,6 +157,7 @@ final class Keeping {
 
     /** Saves the note if it has changed. Call it on a thread that may wait for the disk. */
     void save() {
+        rollbacks.save();
         Note now = note;
         if (now == null || now.equals(saved)) {
             return;

@@ -440,7 +440,8 @@ final class Looks implements Question<Attached> {
                         keeping.saw(server.instance(), info, live, System.nanoTime()),
                         info.memory().keys() == 0 && !info.loading() && !info.syncing(),
                         false,
-                        upkeep.setup()),
+                        upkeep.setup(),
+                        keeping.prior(server.instance())),
                 !info.loading(),
                 false,
                 0);

@@ -67,7 +67,7 @@ public final class RedisEngine implements Engine {
         this.reset = new ConnectionReset(settings.address());
         this.marker = new RebuildMarker(settings.stateDirectory());
         this.watch = new DeathWatch(settings.address(), settings.limits().watchMillis(), reset);
-        Keeping keeping = new Keeping(settings.stateDirectory());
+        Keeping keeping = new Keeping(settings.stateDirectory(), this::dataDirectory);
         this.upkeep = new Upkeep(settings, links, this::attached, List.of(fencing, command), reset, keeping);
         this.looks = new Looks(settings, links, watch, upkeep, keeping);
         this.orders = new Orders(settings, links, looks, watch, reset, command, fencing);

@@ -106,8 +106,17 @@ record ServerInfo(
      * @param saveFailed true if the last snapshot couldn't be written
      * @param rewritesLog true if the append-only file is being rewritten, or is about to be
      * @param logFailed true if the append-only file can't be written
+     * @param logBytes the size of the append-only file, with all its parts; 0 if it is off
+     * @param logBaseBytes its size after the last rewrite or start
      */
-    record Files(boolean saving, boolean saveFailed, boolean logEnabled, boolean rewritesLog, boolean logFailed) {}
+    record Files(
+            boolean saving,
+            boolean saveFailed,
+            boolean logEnabled,
+            boolean rewritesLog,
+            boolean logFailed,
+            long logBytes,
+            long logBaseBytes) {}
 
     /** See {@link SourceLink#syncing}. */
     boolean syncing() {
@@ -231,7 +240,9 @@ record ServerInfo(
                         f.text("rdb_last_bgsave_status").equals("err"),
                         f.flag("aof_enabled"),
                         f.flag("aof_rewrite_in_progress") || f.flag("aof_rewrite_scheduled"),
-                        f.text("aof_last_write_status").equals("err")));
+                        f.text("aof_last_write_status").equals("err"),
+                        f.number("aof_current_size", 0),
+                        f.number("aof_base_size", 0)));
     }
 
     private record Fields(Map<String, String> all) {

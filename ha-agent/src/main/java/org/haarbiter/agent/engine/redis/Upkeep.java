@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -27,6 +28,7 @@ final class Upkeep implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Upkeep.class);
 
     private static final long KEEP_NANOS = 5_000_000_000L;
+    private static final long SAVE_NANOS = 1_000_000_000L;
     private static final long KEEP_LIMIT_NANOS = 50_000_000;
     private static final long CHECK_NANOS = 60_000_000_000L;
     private static final long CHECK_LIMIT_NANOS = 2_000_000_000L;
@@ -45,6 +47,7 @@ final class Upkeep implements AutoCloseable {
     private final List<Line> lines;
     private final ConnectionReset reset;
     private final Keeping keeping;
+    private final AtomicBoolean woken = new AtomicBoolean();
     private final @Nullable DiskCanary canary;
     private final AccountDigests accounts = new AccountDigests();
     private final ResyncSpaceCheck resyncSpace = new ResyncSpaceCheck();
@@ -137,6 +140,7 @@ final class Upkeep implements AutoCloseable {
         boolean before = answering;
         answering = now;
         if ((now && !before) || keeping.mustBeSaved()) {
+            woken.set(true);
             LockSupport.unpark(thread);
         }
     }
@@ -291,7 +295,16 @@ final class Upkeep implements AutoCloseable {
                 }
                 attempt("checking the space for a full resync", () -> checkResyncSpace(server));
             }
-            LockSupport.parkNanos(this, KEEP_NANOS);
+            awaitNextRound();
+        }
+    }
+
+    /** Waits for {@link #KEEP_NANOS} or a wake-up, and saves the server's progress meanwhile. */
+    private void awaitNextRound() {
+        long endNanos = System.nanoTime() + KEEP_NANOS;
+        while (!closed && !woken.getAndSet(false) && endNanos - System.nanoTime() > 0) {
+            LockSupport.parkNanos(this, Math.min(SAVE_NANOS, endNanos - System.nanoTime()));
+            keeping.save();
         }
     }
 
@@ -341,6 +354,7 @@ final class Upkeep implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        woken.set(true);
         LockSupport.unpark(thread);
         if (canary != null) {
             canary.close();

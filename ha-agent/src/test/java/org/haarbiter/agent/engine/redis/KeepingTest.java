@@ -9,7 +9,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What is said of a restart after the agent, too, was restarted. */
 class KeepingTest {
-    private static final String FULL = "db0:keys=5,expires=0,avg_ttl=0\n";
+    private static final String FULL = "master_replid:a1\ndb0:keys=5,expires=0,avg_ttl=0\n";
     private static final String LOGS = "aof_enabled:1\n";
 
     @TempDir
@@ -20,7 +20,7 @@ class KeepingTest {
     }
 
     private static long saw(String instance, String info, String flushes, Path directory) {
-        Keeping keeping = new Keeping(directory);
+        Keeping keeping = new Keeping(directory, () -> null);
         long lost = keeping.saw(
                 instance,
                 ServerInfo.parse("role:slave\n" + info),
@@ -44,7 +44,7 @@ class KeepingTest {
         LiveSettings live = new LiveSettings(0, 10, 1, true, "", "always", true);
         String follows = "role:slave\nmaster_host:h\nmaster_port:1\nmaster_link_status:up\n" + LOGS + FULL;
         for (String writes : List.of("rdb_bgsave_in_progress:1\n", "aof_rewrite_in_progress:1\n")) {
-            Keeping keeping = new Keeping(directory);
+            Keeping keeping = new Keeping(directory, () -> null);
             keeping.saw("one", ServerInfo.parse(follows), live, 1);
             assertThat(keeping.mustBeSaved()).isFalse();
             keeping.save();
@@ -95,12 +95,19 @@ class KeepingTest {
     void whoHasTakenWritesForAWhileIsAcceptedAsItIs() {
         ServerInfo primary = ServerInfo.parse("role:master\n" + LOGS + FULL);
         LiveSettings live = new LiveSettings(0, 10, 1, true, "", "everysec", false);
-        Keeping keeping = new Keeping(directory);
+        Keeping keeping = new Keeping(directory, () -> null);
         assertThat(keeping.saw("one", primary, live, 1)).isEqualTo(-1);
         assertThat(keeping.saw("one", primary, live, 6_000_000_000L)).isEqualTo(-1);
         assertThat(keeping.saw("two", primary, live, 7_000_000_000L)).isEqualTo(2_000);
         assertThat(keeping.saw("two", primary, live, 8_000_000_000L)).isEqualTo(2_000);
         assertThat(keeping.saw("three", primary, live, 9_000_000_000L)).isEqualTo(4_000);
+    }
+
+    @Test
+    void aRestoredFileHasLostAnUnknownAmount() {
+        saw("one", LOGS + FULL + "aof_current_size:900\n", "always");
+        assertThat(saw("two", LOGS + FULL + "aof_current_size:800\n", "always", directory))
+                .isEqualTo(-1);
     }
 
     @Test

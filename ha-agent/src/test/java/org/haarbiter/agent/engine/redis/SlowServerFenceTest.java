@@ -101,7 +101,7 @@ class SlowServerFenceTest {
             try (Line line = new Line(links);
                     ConnectionReset reset = new ConnectionReset(settings.address());
                     DeathWatch watch = new DeathWatch(settings.address(), 10, reset)) {
-                Keeping keeping = new Keeping(directory);
+                Keeping keeping = new Keeping(directory, () -> null);
                 Upkeep upkeep = new Upkeep(settings, links, () -> attached, List.of(), reset, keeping);
                 Looks looks = new Looks(settings, links, watch, upkeep, keeping);
                 looks.watched().attach(attached);

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param lookedNanos a time before the probe that the sighting reports, valid if the sighting's term is the present one; {@link
  *     Long#MIN_VALUE} while no such time is known
  * @param missedMark the member's high-water mark while the member has less than that; otherwise null
+ * @param unverified the server may have started from a restored copy, and this master has no recent high-water mark to compare it with
  */
 public record Heard(
         Sighting sighting,
@@ -31,7 +32,8 @@ public record Heard(
         Since since,
         long arrivedNanos,
         long lookedNanos,
-        HighWaterMarks.@Nullable Mark missedMark) {
+        HighWaterMarks.@Nullable Mark missedMark,
+        boolean unverified) {
     /**
      * When the things that the member says now were first heard.
      *
@@ -96,7 +98,8 @@ public record Heard(
                             sighting.openEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE),
                     arrivedNanos,
                     lookedNanos,
-                    null);
+                    null,
+                    false);
         }
         Sighting last = before.sighting();
         boolean sameInstance = last.instance().equals(sighting.instance());
@@ -148,18 +151,52 @@ public record Heard(
                                         : arrivedNanos),
                 arrivedNanos,
                 lookedNanos,
-                null);
+                null,
+                false);
     }
 
     /** This report for a member that has less than it once had. Its history is incomplete, whatever its agent reports. */
     Heard below(HighWaterMarks.Mark mark) {
         return new Heard(
-                sighting.withIncompleteHistory(), received, applied, purged, since, arrivedNanos, lookedNanos, mark);
+                sighting.withIncompleteHistory(),
+                received,
+                applied,
+                purged,
+                since,
+                arrivedNanos,
+                lookedNanos,
+                mark,
+                unverified);
+    }
+
+    /** This report for a member whose data this master cannot verify. */
+    Heard asUnverified() {
+        return new Heard(sighting, received, applied, purged, since, arrivedNanos, lookedNanos, missedMark, true);
+    }
+
+    /** True if a restart has reset the server's position, and its agent knows the one before. */
+    public boolean hasPriorPosition() {
+        return !sighting.historyComplete()
+                && !sighting.fitness().prior().position().isEmpty();
+    }
+
+    /** The position to compare with other members' after a restart. */
+    public Position comparablePosition() {
+        return hasPriorPosition()
+                ? sighting.positionKind().parse(sighting.fitness().prior().position())
+                : received;
+    }
+
+    /** True if the member's {@link #comparablePosition} is behind the given one by more than its agent's uncertainty. */
+    public boolean isBehind(Position other) {
+        return other.beyond(comparablePosition())
+                > (hasPriorPosition() ? sighting.fitness().prior().slack() : 0);
     }
 
     /** True if the member is missing transactions that it had applied, as after a restore from an older snapshot. */
     public boolean lostAppliedTransactions() {
-        return missedMark != null && !received.covers(missedMark.applied());
+        return missedMark != null
+                && (sighting.positionKind().copiedByFollowing() || !received.covers(missedMark.applied()));
     }
 
     /**

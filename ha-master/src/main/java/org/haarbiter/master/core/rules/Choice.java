@@ -169,7 +169,7 @@ public final class Choice {
                     best,
                     best.received(),
                     sealed,
-                    guarantee(view, sealing) + ": " + Holders.complete(sealed) + " of "
+                    guarantee(view, sealing) + ": " + Holders.complete(view, sealed) + " of "
                             + group.followers().size() + " followers are sealed, commits waited for "
                             + group.acknowledgers() + ", and it holds all that any of them has"
                             + (stopped == null ? "" : "; " + stopped));
@@ -355,7 +355,7 @@ public final class Choice {
     }
 
     /** Names the members that were or may have been restored, and the members to start, as the end of a sentence; empty if none was. */
-    private static String restores(View view, List<Heard> sealed) {
+    static String restores(View view, List<Heard> sealed) {
         Group group = view.adopted();
         StringBuilder text = new StringBuilder();
         List<String> absent = new ArrayList<>();
@@ -363,6 +363,8 @@ public final class Choice {
             Heard heard = view.heardOf(member);
             if (heard == null || !view.in(ServerState.RUNNING, member)) {
                 absent.add(member);
+            } else if (Holders.mayBeClone(view, heard)) {
+                text.append("; " + member + " reports from " + heard.sighting().address() + " and may be a clone");
             } else if (heard.lostAppliedTransactions()) {
                 text.append(
                         "; " + member + " has less data than it reported before, as after a restore from a snapshot");
@@ -370,6 +372,8 @@ public final class Choice {
                     && Holders.needsReplicasProof(group, heard)
                     && Holders.gapInProof(view, sealed) != null) {
                 text.append("; " + member + " was restarted, so its replicas must prove that its data is current");
+            } else if (Holders.mayBeRestored(view, heard, sealed)) {
+                text.append("; " + member + " was restarted, and nothing shows yet that its data is current");
             }
         }
         // The advice that follows names this member already.

@@ -331,6 +331,7 @@ public final class Goals {
                     && last.sighting().state() == ServerState.RUNNING
                     && last.replicates()
                     && !last.movedFrom(follower)
+                    && !last.unverified()
                     && !last.lostAppliedTransactions()) {
                 donors.add(follower);
             }
@@ -339,6 +340,7 @@ public final class Goals {
         if (primary != null
                 && primary.sighting().state() == ServerState.RUNNING
                 && !primary.movedFrom(group.primaryMember())
+                && !primary.lostAppliedTransactions()
                 && primary.sighting().openEpoch() == group.epoch()) {
             donors.add(group.primaryMember());
         }

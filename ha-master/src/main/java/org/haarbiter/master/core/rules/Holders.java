@@ -22,7 +22,7 @@ final class Holders {
         if (group.acknowledgers() < 1) {
             return "it isn't known that commits waited for acknowledgements";
         }
-        long complete = complete(sealed);
+        long complete = complete(view, sealed);
         if (complete < group.sealsNeeded()) {
             return complete + " of the " + group.sealsNeeded()
                     + " followers that are needed are sealed with a whole history";
@@ -30,16 +30,74 @@ final class Holders {
         return UnmanagedAcksRule.gapInProof(view);
     }
 
-    static long complete(List<Heard> sealed) {
-        return sealed.stream().filter(h -> h.sighting().historyComplete()).count();
+    static long complete(View view, List<Heard> sealed) {
+        return sealed.stream()
+                .filter(h -> h.sighting().historyComplete() && !mayBeRestored(view, h, sealed) && !mayBeClone(view, h))
+                .count();
+    }
+
+    /**
+     * True if nothing but the member's own report says that its restart was not a restore. That is harmless if it, or a sealed replica, has
+     * everything that the primary was last known to have.
+     */
+    static boolean mayBeRestored(View view, Heard heard, List<Heard> sealed) {
+        if (!heard.unverified()) {
+            return false;
+        }
+        Position last = lastPrimaryPosition(view);
+        return last == null
+                || (heard.isBehind(last)
+                        && sealed.stream().noneMatch(other -> other.received().covers(last)));
+    }
+
+    /**
+     * True if a newly started server reports from another address than the member's. The original may still be running out of the masters'
+     * reach, so sealing or fencing this server proves nothing.
+     */
+    static boolean mayBeClone(View view, Heard heard) {
+        Member member = view.adopted().members().get(heard.sighting().member());
+        return member != null
+                && heard.sighting().contents().unconfirmedStart()
+                && !heard.sighting().address().equals(member.address());
+    }
+
+    private static @Nullable Position lastPrimaryPosition(View view) {
+        Group group = view.adopted();
+        Heard primary = view.heardOf(group.primary());
+        Position last = primary == null
+                        || restarted(group, primary)
+                        || primary.received().isEmpty()
+                        || primary.missedMark() != null
+                ? view.said().history().newest()
+                : primary.received();
+        return last == null ? null : group.promised(last);
+    }
+
+    /**
+     * True if a member that may have been restored must wait for the other replicas to be compared with. After {@link
+     * Outage#TOGETHER_NANOS} one other member is enough. This is for groups whose commits do not wait for replicas.
+     */
+    static boolean awaitsComparison(View view, Heard heard) {
+        if (!mayBeRestored(view, heard, List.of())) {
+            return false;
+        }
+        Group group = view.adopted();
+        List<String> back = group.members().keySet().stream()
+                .filter(member -> !member.equals(heard.sighting().member()) && Stopped.cutOff(view, member) != null)
+                .toList();
+        boolean allReplicas = group.followers().stream()
+                .map(Member::name)
+                .allMatch(name -> name.equals(heard.sighting().member()) || back.contains(name));
+        return !allReplicas && (back.isEmpty() || view.phaseNanos() < Outage.TOGETHER_NANOS);
     }
 
     /**
      * True if the primary's own report proves that it has every write that it acknowledged. A restarted server may have been restored from
      * a snapshot, which neither its agent nor a restarted master can detect. So if commits waited for replicas, these must prove it.
      */
-    private static boolean trustsOwnHistory(Group group, Heard primary) {
-        return primary.sighting().historyComplete() && !needsReplicasProof(group, primary);
+    private static boolean trustsOwnHistory(View view, Heard primary) {
+        boolean needsOthers = needsReplicasProof(view.adopted(), primary) || awaitsComparison(view, primary);
+        return primary.sighting().historyComplete() && !needsOthers && !mayBeClone(view, primary);
     }
 
     static boolean needsReplicasProof(Group group, Heard primary) {
@@ -50,8 +108,11 @@ final class Holders {
         return !primary.sighting().instance().equals(group.primaryInstance());
     }
 
-    /** True if the member has lost transactions that it had applied, and a member that may still have them has not reported. */
+    /** True if the member has or may have lost transactions that it had applied, and a member that may still have them has not reported. */
     static boolean unconfirmedAfterLoss(View view, Heard heard) {
+        if (awaitsComparison(view, heard)) {
+            return true;
+        }
         return heard.lostAppliedTransactions()
                 && !view.adopted().members().keySet().stream().allMatch(member -> {
                     Heard other = Stopped.cutOff(view, member);
@@ -84,7 +145,7 @@ final class Holders {
         Heard from = view.heardOf(group.primary());
         return from != null
                         && from.fenced(group.epoch())
-                        && (trustsOwnHistory(group, from)
+                        && (trustsOwnHistory(view, from)
                                 || (group.losslessByAcknowledgements() && gapInProof(view, sealed) == null))
                         && coversAll(view, from.received(), sealed)
                         && from.received().covers(group.positionKind().parse(group.floor()))
@@ -121,7 +182,7 @@ final class Holders {
             // it.
             boolean knowsAll = given != null
                     && given.fenced(group.epoch())
-                    && trustsOwnHistory(group, given)
+                    && trustsOwnHistory(view, given)
                     && heard.received().covers(group.promised(given.received()));
             if (knowsAll || (wroteLast && group.losslessByAcknowledgements() && gapInProof(view, sealed) == null)) {
                 if (wroteLast) {
@@ -150,6 +211,9 @@ final class Holders {
             }
             Heard heard = Stopped.cutOff(view, member.name());
             if (heard == null || heard.sighting().fitness().empty()) {
+                return null;
+            }
+            if (mayBeClone(view, heard)) {
                 return null;
             }
             all.add(heard);

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.HighWaterMarks;
 import org.haarbiter.master.core.hearing.View;
 import org.haarbiter.master.core.rules.Verdict.Pass;
 import org.haarbiter.master.core.state.Group;
@@ -37,6 +38,12 @@ final class Lost {
     static Verdict reset(View view) {
         Group group = view.adopted();
         Heard primary = view.heardOf(group.primary());
+        if (primary != null && rolledBack(view, primary)) {
+            return Start.ifReachable(
+                    view,
+                    Trigger.PRIMARY_RESET,
+                    group.primary() + " has less data than it reported before, as after a restore from a snapshot");
+        }
         return primary == null
                         || !primary.sighting().rebuilding()
                         || primary.sighting().openEpoch() != group.epoch()
@@ -45,6 +52,19 @@ final class Lost {
                         view,
                         Trigger.PRIMARY_RESET,
                         "the log of " + group.primary() + " was reset: replicas would skip what it writes");
+    }
+
+    /**
+     * True if the writable primary went back in time without a restart, as in a virtual machine that is reverted with its memory. The probe
+     * must be later than the mark, or a late heartbeat would do. A member that a stream feeds gets the missing writes again.
+     */
+    private static boolean rolledBack(View view, Heard primary) {
+        HighWaterMarks.Mark mark = primary.missedMark();
+        return mark != null
+                && primary.lostAppliedTransactions()
+                && !view.adopted().positionKind().streamed()
+                && primary.sighting().openEpoch() == view.adopted().epoch()
+                && view.lookedAfter(mark.arrivedNanos(), primary);
     }
 
     /** {@link Rule#PRIMARY_HUNG}. */

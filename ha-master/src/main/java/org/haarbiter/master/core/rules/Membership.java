@@ -30,7 +30,10 @@ final class Membership {
         for (Member follower : group.followers()) {
             Heard gone = view.heardOf(follower.name());
             // Said after it had heard of this leader: an earlier one may have let its next process follow already.
-            if (gone == null || !view.in(ServerState.DEAD, follower.name()) || !view.saidToThisLeader(gone)) {
+            if (gone == null
+                    || !view.in(ServerState.DEAD, follower.name())
+                    || !view.saidToThisLeader(gone)
+                    || Holders.mayBeClone(view, gone)) {
                 continue;
             }
             // Others that have ended hold nothing more than those that are left.
@@ -130,6 +133,7 @@ final class Membership {
                 .toList();
         HighWaterMarks.Mark mark = last.missedMark();
         return primary != null
+                && !Holders.mayBeClone(view, last)
                 // Or a proof would miss it: it isn't gone before the primary says so.
                 && (group.durability() != Durability.LOSSLESS
                         || primary.sighting().acknowledgers() <= others.size())
@@ -140,6 +144,7 @@ final class Membership {
                             && view.in(ServerState.RUNNING, m.name())
                             && view.saidToThisLeader(heard)
                             && heard.sighting().historyComplete()
+                            && (!last.unverified() || heard.received().covers(group.promised(primary.received())))
                             && (mark == null || heard.received().covers(group.promised(mark.received())))
                             && heard.received().covers(group.promised(last.received()));
                 });
@@ -211,6 +216,11 @@ final class Membership {
             Problem unsupported = s.fitness().unsupportedMode();
             if (unsupported != null) {
                 waiting = s.member() + " cannot be managed: " + unsupported.text();
+                continue;
+            }
+            if (Holders.mayBeClone(view, heard)) {
+                waiting = s.member() + " reports from " + s.address()
+                        + " and may be a clone: stop it, or confirm its new address";
                 continue;
             }
             String resting = resting(view, s.member());
@@ -286,6 +296,7 @@ final class Membership {
             Heard last = view.heardOf(name);
             if (last == null
                     || !view.in(ServerState.RUNNING, name)
+                    || Holders.mayBeClone(view, last)
                     || last.sighting().electable() == follower.electable()
                     || (!follower.electable() && resting(view, name) != null)) {
                 continue;

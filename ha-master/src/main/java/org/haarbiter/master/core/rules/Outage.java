@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.List;
 import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.hearing.HighWaterMarks;
 import org.haarbiter.master.core.hearing.Limits;
 import org.haarbiter.master.core.hearing.Suitability;
 import org.haarbiter.master.core.hearing.View;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 final class Outage {
 
     /** Servers that were restarted together come back within so long of each other. */
-    private static final long TOGETHER_NANOS = Limits.nanos(10_000);
+    static final long TOGETHER_NANOS = Limits.nanos(10_000);
 
     /** The verdict on such an outage; null if this isn't one, or nothing is known that would decide it. */
     static @Nullable Verdict check(View view, Phase.Sealing sealing, List<Heard> sealed) {
@@ -36,7 +37,16 @@ final class Outage {
         }
         boolean allBack = sealed.size() == group.followers().size();
         long lost = old.sighting().fitness().lostMillis();
+        if (rolledBack(old, sealed)) {
+            return afterRollback(view, sealing, old, sealed);
+        }
         if (lost >= 0 && within(group.policy(), lost) && Candidacy.mayBeAgain(view, old, sealing)) {
+            if (Holders.awaitsComparison(view, old)) {
+                return new Hold(
+                        "replicas would be overwritten with the data of " + group.primary()
+                                + Choice.restores(view, sealed),
+                        Advice.overrides(view));
+            }
             return lost == 0 || allBack || view.phaseNanos() >= TOGETHER_NANOS
                     ? Choice.choose(view, old, old.received(), sealed, "it was restarted and " + kept(lost))
                     : new Hold(group.primary() + " was restarted and " + kept(lost)
@@ -120,6 +130,68 @@ final class Outage {
                 : null;
     }
 
+    /** True if the restarted primary has less than its append-only file should have kept, so that its own estimate of the loss is wrong. */
+    private static boolean rolledBack(Heard old, List<Heard> sealed) {
+        return (old.lostAppliedTransactions()
+                        && (old.hasPriorPosition() || old.sighting().fitness().lostMillis() >= 0))
+                || behindAnother(old, sealed);
+    }
+
+    /**
+     * True if another member got further than this restarted one. Members of unrelated histories count only if no other is related: then it
+     * is not known which side is outdated.
+     */
+    private static boolean behindAnother(Heard member, List<Heard> all) {
+        if (!member.hasPriorPosition()) {
+            return false;
+        }
+        List<Position> others = all.stream()
+                .filter(other ->
+                        !other.sighting().member().equals(member.sighting().member()))
+                .map(Heard::comparablePosition)
+                .filter(position -> position.transactions() > 1)
+                .toList();
+        List<Position> related = others.stream()
+                .filter(position -> Holders.share(member.comparablePosition(), position))
+                .toList();
+        return (related.isEmpty() ? others : related).stream().anyMatch(member::isBehind);
+    }
+
+    /** Chooses a replica that has what a restored primary had before, once all replicas can be compared. */
+    private static Verdict afterRollback(View view, Phase.Sealing sealing, Heard old, List<Heard> sealed) {
+        Group group = view.adopted();
+        String fact = group.primary() + " came back with older data, as after a restore from a snapshot";
+        if (sealed.size() < group.followers().size()) {
+            return new Hold(fact + ": waiting until all its replicas are sealed", Advice.overrides(view));
+        }
+        HighWaterMarks.Mark mark = old.missedMark();
+        boolean bounded = group.durability() == Durability.BOUNDED;
+        Position needed = mark != null && bounded ? mark.received() : old.comparablePosition();
+        List<Heard> current = sealed.stream()
+                .filter(heard -> Candidacy.mayBe(view, heard, sealing)
+                        && !heard.sighting().fitness().empty()
+                        && !heard.lostAppliedTransactions()
+                        && !heard.isBehind(needed)
+                        && (old.sighting().fitness().prior().rolledBack()
+                                || heard.comparablePosition().covers(old.comparablePosition()))
+                        && (!bounded || within(group.policy(), lost(heard)))
+                        && sealed.stream()
+                                .allMatch(other -> other.comparablePosition().transactions() <= 1
+                                        || !heard.isBehind(other.comparablePosition())))
+                .toList();
+        if (current.isEmpty()) {
+            return new Hold(
+                    fact + ", and no eligible replica is known to have the newest data", Advice.overrides(view));
+        }
+        Heard best = Preference.best(view, leastLost(view, current));
+        return Choice.choose(
+                view,
+                best,
+                best.received(),
+                sealed,
+                fact + ", and " + best.sighting().member() + " has the newest");
+    }
+
     /** A member, following or not, that may have what the others lack, or one that was removed and has data; null where there is none. */
     private static @Nullable String notKnownToBeEmpty(View view) {
         Group group = view.adopted();
@@ -199,8 +271,15 @@ final class Outage {
 
     /** The members that lack the least, according to their agents and the other members' positions; never empty. */
     static List<Heard> leastLost(View view, List<Heard> able) {
-        long least = able.stream().mapToLong(Outage::lost).min().orElseThrow();
-        List<Heard> alike = able.stream().filter(heard -> lost(heard) == least).toList();
+        // A restored member's estimate of its loss is worth nothing.
+        List<Heard> current =
+                able.stream().filter(heard -> !rolledBack(heard, able)).toList();
+        List<Heard> intact =
+                able.stream().filter(heard -> !heard.lostAppliedTransactions()).toList();
+        List<Heard> compared = !current.isEmpty() ? current : !intact.isEmpty() ? intact : able;
+        long least = compared.stream().mapToLong(Outage::lost).min().orElseThrow();
+        List<Heard> alike =
+                compared.stream().filter(heard -> lost(heard) == least).toList();
         // Of those of whom nobody knows, one that is still of the group's history has run on; the newest part of it
         // first.
         List<Heard> present = Holders.ofPresentHistory(view, alike);

@@ -41,10 +41,11 @@ final class Stopped {
         Group group = view.adopted();
         String primary = group.primary();
         Heard from = view.heardOf(primary);
-        if (view.primaryEnded()) {
+        boolean original = from == null || !Holders.mayBeClone(view, from);
+        if (original && view.primaryEnded()) {
             return "the process of " + primary + " has ended";
         }
-        if (from != null && from.fenced(group.epoch())) {
+        if (original && from != null && from.fenced(group.epoch())) {
             return primary + " is fenced";
         }
         return view.closedBySilence() ? "the permission of " + primary + " has run out" : null;

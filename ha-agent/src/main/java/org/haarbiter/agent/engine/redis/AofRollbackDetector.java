@@ -1,0 +1,275 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.disk.Durable;
+import org.haarbiter.words.Position;
+import org.haarbiter.words.PositionKind;
+import org.haarbiter.words.PriorPosition;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects that Redis has started from an older append-only file (AOF). The file holds no replication offset, so this class records the
+ * offset with the file's size and generation in the state directory. A file that is older than the record was restored. If the record was
+ * restored with it, the masters find the recorded offset behind the other members'. {@link #save} runs on one thread; the other methods
+ * on any.
+ */
+final class AofRollbackDetector {
+    private static final Logger LOG = LoggerFactory.getLogger(AofRollbackDetector.class);
+
+    /** A write takes at most this many times its AOF size in the replication stream, including the GETACK of a WAIT. */
+    private static final long STREAM_BYTES_PER_AOF_BYTE = 3;
+
+    /** Pings advance the offset without a write. The record is saved again once they have added this many bytes. */
+    private static final long UNSAVED_BYTES = 512;
+
+    /** With {@code appendfsync everysec}, a power cut can take what was appended in this time. */
+    private static final long UNFLUSHED_NANOS = 2_000_000_000L;
+
+    /** Each rewrite gives the base file the next number. */
+    private static final Pattern BASE_FILE = Pattern.compile(".*\\.(\\d{1,18})\\.base\\.(rdb|aof)");
+
+    private static final long UNKNOWN = -1;
+
+    /**
+     * The record of one server process.
+     *
+     * @param position the position that the AOF reaches; empty if the AOF is off or incomplete
+     * @param bytes the size of the AOF at that position
+     * @param flushedBytes the part of that size that survives a power cut
+     * @param generation the number of the AOF's base file, or {@link #UNKNOWN}
+     * @param prior what is reported about this process's start
+     */
+    private record Progress(
+            String instance, String position, long bytes, long flushedBytes, long generation, PriorPosition prior) {}
+
+    private record Sample(long bytes, long nanos) {}
+
+    private final Path stateDirectory;
+    private final Path file;
+    private final Supplier<@Nullable Path> dataDirectory;
+    private final ArrayDeque<Sample> unflushed = new ArrayDeque<>();
+    private @Nullable Progress progress;
+    private @Nullable Progress saved;
+    private long baseBytes = UNKNOWN;
+    private boolean seenFenced;
+
+    /** Counts the changes of the base file, so that a generation that was read before a change is not used after it. */
+    private long bases;
+
+    private long generationReadAt = UNKNOWN;
+    private boolean saveFailed;
+
+    /** @param dataDirectory supplies the server's working directory; null while it is unknown */
+    AofRollbackDetector(Path stateDirectory, Supplier<@Nullable Path> dataDirectory) {
+        this.stateDirectory = stateDirectory;
+        this.file = stateDirectory.resolve("aof-progress");
+        this.dataDirectory = dataDirectory;
+        this.progress = read(file);
+        this.saved = progress;
+    }
+
+    /**
+     * Takes a probe of a server that has loaded its data. The first probe after a restart lists the data directory.
+     *
+     * @param appendfsync the server's setting; null while the AOF does not hold all its data
+     * @param settled true if the server has replicated since its start, or has been writable for a while
+     * @param nanos the probe's time, by {@link System#nanoTime}
+     */
+    synchronized void observe(
+            String instance, ServerInfo info, @Nullable String appendfsync, boolean settled, long nanos) {
+        Progress before = progress;
+        long bytes = info.files().logBytes();
+        boolean restarted = before == null || !before.instance().equals(instance);
+        PriorPosition prior = before == null ? PriorPosition.NONE : before.prior();
+        long generation = before == null ? UNKNOWN : before.generation();
+        long flushed = before == null ? 0 : before.flushedBytes();
+        if (restarted
+                || (before != null && bytes < before.bytes())
+                || info.files().logBaseBytes() != baseBytes) {
+            baseBytes = info.files().logBaseBytes();
+            bases++;
+            unflushed.clear();
+            flushed = 0;
+            generation = UNKNOWN;
+        }
+        if (restarted) {
+            seenFenced = false;
+            if (before != null
+                    && !before.position().isEmpty()
+                    && info.files().logEnabled()
+                    && info.memory().keys() > 0) {
+                generation = readGeneration();
+                prior = compare(before, bytes, generation);
+            } else {
+                prior = PriorPosition.NONE;
+            }
+        }
+        if (settled || info.syncing() || (seenFenced && !info.closed())) {
+            prior = PriorPosition.NONE;
+        }
+        seenFenced |= info.closed();
+        unflushed.addLast(new Sample(bytes, nanos));
+        while (nanos - unflushed.getFirst().nanos() >= UNFLUSHED_NANOS) {
+            flushed = unflushed.removeFirst().bytes();
+        }
+        progress = appendfsync == null
+                ? new Progress(instance, prior.position(), 0, 0, UNKNOWN, prior)
+                : new Progress(
+                        instance,
+                        prior.position().isEmpty() ? info.position() : prior.position(),
+                        bytes,
+                        appendfsync.equals("always") ? bytes : appendfsync.equals("everysec") ? flushed : 0,
+                        generation,
+                        prior);
+    }
+
+    private static PriorPosition compare(Progress before, long bytes, long generation) {
+        boolean known = generation != UNKNOWN && before.generation() != UNKNOWN;
+        if (known && generation > before.generation()) {
+            // It was rewritten after the record, so the sizes say nothing. A server that stayed fenced has not
+            // advanced.
+            return before.prior();
+        }
+        boolean older = (known && generation < before.generation()) || bytes < before.flushedBytes();
+        if (older) {
+            LOG.warn(
+                    "The server has loaded an older append-only file than it had before its restart: {} bytes of generation {},"
+                            + " after {} bytes of generation {}. It is not promoted automatically.",
+                    bytes,
+                    generation,
+                    before.bytes(),
+                    before.generation());
+        }
+        long slack = 2 * UNSAVED_BYTES + STREAM_BYTES_PER_AOF_BYTE * Math.max(0, bytes - before.bytes());
+        return new PriorPosition(
+                before.position(),
+                Math.max(slack, before.prior().slack()),
+                older || before.prior().rolledBack());
+    }
+
+    /** What is known about the start of this server process. */
+    synchronized PriorPosition prior(String instance) {
+        return progress != null && progress.instance().equals(instance) ? progress.prior() : PriorPosition.NONE;
+    }
+
+    /** The highest number of a base file in the data directory's subdirectories. A copy of the AOF there has no higher one. */
+    private long readGeneration() {
+        Path directory = dataDirectory.get();
+        long highest = UNKNOWN;
+        if (directory == null) {
+            return highest;
+        }
+        try (DirectoryStream<Path> children =
+                Files.newDirectoryStream(directory, child -> Files.isDirectory(child) && Files.isReadable(child))) {
+            for (Path child : children) {
+                try (DirectoryStream<Path> files = Files.newDirectoryStream(child)) {
+                    for (Path next : files) {
+                        Matcher name = BASE_FILE.matcher(String.valueOf(next.getFileName()));
+                        highest = name.matches() ? Math.max(highest, Long.parseLong(name.group(1))) : highest;
+                    }
+                }
+            }
+            return highest;
+        } catch (IOException | DirectoryIteratorException e) {
+            LOG.warn(
+                    "Cannot list {}, so a restored append-only file is detected only if it is smaller: {}",
+                    directory,
+                    e.toString());
+            return UNKNOWN;
+        }
+    }
+
+    /** Saves the record if it has changed by more than pings. May wait for the disk. */
+    void save() {
+        Progress now = withGeneration();
+        if (now == null || (saved == null ? now.position().isEmpty() : !differs(now, saved))) {
+            return;
+        }
+        try {
+            Files.createDirectories(stateDirectory);
+            Durable.replace(
+                    file,
+                    now.instance() + "\n" + now.position() + "\n" + now.bytes() + "\n" + now.flushedBytes() + "\n"
+                            + now.generation() + "\n" + now.prior().position() + "\n"
+                            + now.prior().slack() + "\n"
+                            + now.prior().rolledBack() + "\n");
+            saved = now;
+            saveFailed = false;
+        } catch (IOException e) {
+            if (!saveFailed) {
+                LOG.warn("Cannot write {}, so a restored append-only file may go unnoticed: {}", file, e.toString());
+            }
+            saveFailed = true;
+        }
+    }
+
+    /** The record, after reading the generation of a new base file. The directory is listed without the lock, which probes need. */
+    private @Nullable Progress withGeneration() {
+        long readAt;
+        synchronized (this) {
+            if (progress == null || progress.bytes() == 0 || baseBytes == UNKNOWN || generationReadAt == bases) {
+                return progress;
+            }
+            readAt = bases;
+        }
+        long generation = readGeneration();
+        synchronized (this) {
+            Progress now = progress;
+            if (now != null && readAt == bases) {
+                generationReadAt = readAt;
+                progress = new Progress(
+                        now.instance(), now.position(), now.bytes(), now.flushedBytes(), generation, now.prior());
+            }
+            return progress;
+        }
+    }
+
+    private static boolean differs(Progress now, Progress saved) {
+        Progress butPosition = new Progress(
+                now.instance(), saved.position(), now.bytes(), now.flushedBytes(), now.generation(), now.prior());
+        return !butPosition.equals(saved)
+                || now.position().isEmpty() != saved.position().isEmpty()
+                || parse(now.position()).beyond(parse(saved.position())) > UNSAVED_BYTES;
+    }
+
+    private static Position parse(String position) {
+        return PositionKind.REPLICATION_OFFSET.parse(position);
+    }
+
+    private static @Nullable Progress read(Path file) {
+        try {
+            List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
+            if (lines.size() != 8) {
+                throw new IllegalArgumentException("expected 8 lines, got " + lines.size());
+            }
+            return new Progress(
+                    lines.get(0),
+                    parse(lines.get(1)).toString(),
+                    Long.parseLong(lines.get(2)),
+                    Long.parseLong(lines.get(3)),
+                    Long.parseLong(lines.get(4)),
+                    new PriorPosition(
+                            parse(lines.get(5)).toString(),
+                            Long.parseLong(lines.get(6)),
+                            Boolean.parseBoolean(lines.get(7))));
+        } catch (NoSuchFileException e) {
+            return null;
+        } catch (IOException | IllegalArgumentException e) {
+            LOG.warn("Cannot read {}, so a restored append-only file may go unnoticed: {}", file, e.toString());
+            return null;
+        }
+    }
+}

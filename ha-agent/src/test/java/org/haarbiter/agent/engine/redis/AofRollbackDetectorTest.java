@@ -1,0 +1,82 @@
+package org.haarbiter.agent.engine.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.haarbiter.words.PriorPosition;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Each probe is made by a new agent, so only the saved record connects them. */
+class AofRollbackDetectorTest {
+    @TempDir
+    Path directory;
+
+    private Path base;
+
+    @BeforeEach
+    void createBaseFile() throws IOException {
+        base = Files.createFile(Files.createDirectory(directory.resolve("aof")).resolve("a.aof.5.base.rdb"));
+    }
+
+    private void setGeneration(int generation) throws IOException {
+        base = Files.move(base, base.resolveSibling("a.aof." + generation + ".base.rdb"));
+    }
+
+    private PriorPosition probe(String instance, String role, String appendfsync, long bytes) {
+        AofRollbackDetector detector = new AofRollbackDetector(directory.resolve("state"), () -> directory);
+        ServerInfo info =
+                ServerInfo.parse(role + "aof_enabled:1\ndb0:keys=5,expires=0\naof_current_size:" + bytes + "\n");
+        detector.observe(instance, info, appendfsync, !info.closed(), 0);
+        detector.save();
+        return detector.prior(instance);
+    }
+
+    private PriorPosition run(String instance, String appendfsync) {
+        return probe(instance, "role:master\nmaster_replid:a1\nmaster_repl_offset:9000\n", appendfsync, 5_000);
+    }
+
+    private PriorPosition restart(String instance, long bytes) {
+        return probe(instance, "role:slave\nmaster_replid:b1\n", "always", bytes);
+    }
+
+    @Test
+    void aRestartReportsTheRecordedPositionUntilTheServerIsInUseAgain() {
+        run("one", "always");
+        PriorPosition prior = new PriorPosition("a1:9000", 1_024 + 3 * 100, false);
+        assertThat(restart("two", 5_100)).isEqualTo(prior);
+        assertThat(restart("two", 5_100)).isEqualTo(prior);
+        assertThat(restart("three", 5_100)).isEqualTo(prior);
+        assertThat(run("three", "always")).isEqualTo(PriorPosition.NONE);
+    }
+
+    @Test
+    void aShorterFileWasRestored() {
+        run("one", "always");
+        assertThat(restart("two", 4_999).rolledBack()).isTrue();
+        assertThat(restart("three", 4_999).rolledBack()).isTrue();
+    }
+
+    @Test
+    void aPowerCutMayTakeWhatWasNotFlushed() {
+        run("one", "everysec");
+        assertThat(restart("two", 4_000).rolledBack()).isFalse();
+    }
+
+    @Test
+    void aLongerFileOfAnOlderGenerationWasRestored() throws IOException {
+        run("one", "always");
+        setGeneration(4);
+        assertThat(restart("two", 80_000).rolledBack()).isTrue();
+    }
+
+    @Test
+    void aRewriteAfterTheRecordIsNoRestore() throws IOException {
+        run("one", "always");
+        setGeneration(6);
+        assertThat(restart("two", 100)).isEqualTo(PriorPosition.NONE);
+    }
+}
