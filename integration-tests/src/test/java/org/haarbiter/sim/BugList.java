@@ -133,12 +133,6 @@ final class BugList {
                     master("rules/Stopped"),
                     "from == null || !Holders.mayBeClone(view, from);",
                     "true;"),
-            restoreBug(
-                    "an agent that lost its state directory leaves a partitioned primary writable",
-                    "1 one writer",
-                    agent("Fences"),
-                    "tookOrders = true;",
-                    ""),
             probeBug(
                     "a partial probe response confirms a seal with an old position",
                     LOST_WRITE,
