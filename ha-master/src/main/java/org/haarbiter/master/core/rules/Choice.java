@@ -204,8 +204,9 @@ public final class Choice {
         boolean reset = sealing.trigger() == Trigger.PRIMARY_RESET
                 || (heard != null && heard.sighting().rebuilding());
         return reset
-                ? "writes that " + primary + " acknowledged during or after its log reset may be lost (hactl rebuild"
-                        + " saves its new log to a file); earlier writes are kept"
+                ? "writes that " + primary
+                        + " acknowledged during or after its log reset or restore may be lost (after a reset,"
+                        + " hactl rebuild saves its new log to a file); earlier writes are kept"
                 : "lossless";
     }
 
