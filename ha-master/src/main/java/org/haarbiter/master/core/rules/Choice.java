@@ -206,7 +206,7 @@ public final class Choice {
         return reset
                 ? "writes that " + primary
                         + " acknowledged during or after its log reset or restore may be lost (after a reset,"
-                        + " hactl rebuild saves its new log to a file); earlier writes are kept"
+                        + " a rebuild saves its new log to a file); earlier writes are kept"
                 : "lossless";
     }
 
