@@ -50,7 +50,7 @@ done
 await() {
   local pattern=$1 until=$((SECONDS + limit_seconds)) master
   shift
-  until cat "$@" 2>/dev/null | grep -q "$pattern"; do
+  until grep -qs "$pattern" "$@"; do
     [ "$SECONDS" -lt "$until" ] || return 1
     for master in "${masters[@]}"; do
       kill -0 "$master" 2>/dev/null || return 1
