@@ -177,6 +177,8 @@ final class FakeDnsServer implements AutoCloseable {
                                 }
                                 high = in.read(); // the end where the client closes
                             }
+                        } catch (SocketException clientGaveUp) {
+                            // A client that times out closes its connection before the reply; its outcome shows that.
                         }
                     },
                     "fake-dns-connection");

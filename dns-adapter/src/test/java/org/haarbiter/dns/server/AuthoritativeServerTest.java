@@ -381,7 +381,8 @@ class AuthoritativeServerTest {
                 usual.zones(),
                 usual.keys(),
                 usual.rateLimit(),
-                new DnsServerSettings.TcpLimits(2, 2, 100),
+                // The connections must stay open until the third has been rejected, also on a busy machine.
+                new DnsServerSettings.TcpLimits(2, 2, 3_000),
                 "",
                 List.of(),
                 null,
