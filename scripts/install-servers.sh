@@ -44,7 +44,7 @@ at_least() { [ "$(printf '%s\n%s\n' "$2" "$1" | sort -V | head -n 1)" = "$2" ]; 
 # The version that a server program prints of itself, "10.11.19" or "9.7.4"; empty when it doesn't run.
 version_of() { "$1" --version 2>/dev/null | sed -nE 's/.*[Vv]er ([0-9]+(\.[0-9]+)+).*/\1/p' | head -n 1; }
 
-is_mariadb() { "$1" --version 2>/dev/null | grep -qi mariadb; }
+is_mariadb() { "$1" --version 2>/dev/null | grep -i mariadb >/dev/null; }
 
 mysql_good() { [ -x "$1" ] && ! is_mariadb "$1" && at_least "$(version_of "$1")" 8.4; }
 mariadb_good() { [ -x "$1" ] && is_mariadb "$1" && at_least "$(version_of "$1")" 10.11; }
@@ -53,8 +53,8 @@ redis_good() {
   [ -x "$1" ] && at_least "$("$1" --version 2>/dev/null | sed -nE 's/^(Redis|Valkey) server v=([0-9]+(\.[0-9]+)+).*/\2/p')" 7.0
 }
 new_redis_good() { redis_good "$1" && at_least "$("$1" --version 2>/dev/null | sed -nE 's/^Redis server v=([0-9]+(\.[0-9]+)+).*/\1/p')" 8.0; }
-valkey_good() { redis_good "$1" && "$1" --version 2>/dev/null | grep -q '^Valkey'; }
-named_good() { [ -x "$1" ] && "$1" -v 2>/dev/null | grep -q '^BIND 9'; }
+valkey_good() { redis_good "$1" && "$1" --version 2>/dev/null | grep '^Valkey' >/dev/null; }
+named_good() { [ -x "$1" ] && "$1" -v 2>/dev/null | grep '^BIND 9' >/dev/null; }
 knotd_good() { [ -x "$1" ] && at_least "$("$1" --version 2>/dev/null | sed -nE 's/.*Knot DNS\), version ([0-9]+(\.[0-9]+)+).*/\1/p')" 3.0; }
 # It says so on standard error, between other lines.
 pdns_good() { [ -x "$1" ] && at_least "$("$1" --version 2>&1 | sed -nE 's/.*PowerDNS Authoritative Server ([0-9]+(\.[0-9]+)+).*/\1/p')" 4.3; }
