@@ -140,7 +140,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 usual.replication(),
                 usual.replicationTls(),
                 usual.limits(),
-                usual.rebuild()));
+                usual.rebuild(),
+                false));
     }
 
     @Override

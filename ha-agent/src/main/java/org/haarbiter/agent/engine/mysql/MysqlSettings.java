@@ -38,30 +38,6 @@ public record MysqlSettings(
         RebuildSettings rebuild,
         boolean manageEvents) {
 
-    /** Creates settings with which the agent does not manage events. */
-    public MysqlSettings(
-            Path socket,
-            Endpoint address,
-            Path dataDirectory,
-            Credentials agent,
-            String credentialsFile,
-            Credentials replication,
-            ReplicationTls replicationTls,
-            ServerLimits limits,
-            RebuildSettings rebuild) {
-        this(
-                socket,
-                address,
-                dataDirectory,
-                agent,
-                credentialsFile,
-                replication,
-                replicationTls,
-                limits,
-                rebuild,
-                false);
-    }
-
     /** The settings as those of a MySQL server, 8.4 or newer. */
     public record Mysql(MysqlSettings settings) implements EngineSettings {
         @Override

@@ -12,20 +12,21 @@ import org.jspecify.annotations.Nullable;
  *
  * @param format the engine's way to print and recognize transactions; its own selection is not used
  */
-record ResetLogSurplus(SurplusFile.Contents format, List<String> options, String key) implements SurplusFile.Contents {
+record ResetLogTransactions(SurplusFile.Contents format, List<String> options, String key)
+        implements SurplusFile.Contents {
     /**
      * Selects all transactions of a MySQL or MariaDB server's logs.
      *
      * @param lastWrite the time of the last write to the logs. It distinguishes two resets, whose GTIDs may be equal
      */
-    static ResetLogSurplus of(PositionKind kind, String lastWrite) {
+    static ResetLogTransactions of(PositionKind kind, String lastWrite) {
         String key = "all from the reset of its binary log until " + lastWrite;
         if (kind == PositionKind.MYSQL_GTID) {
-            return new ResetLogSurplus(
+            return new ResetLogTransactions(
                     new MysqlSurplus((GtidSet) kind.parse("")), List.of("--no-defaults", "-vv"), key);
         }
         DomainGtids none = (DomainGtids) kind.parse("");
-        return new ResetLogSurplus(
+        return new ResetLogTransactions(
                 new MariadbSurplus(none, none, none), List.of("--no-defaults", "-vv", "--gtid-strict-mode=0"), key);
     }
 

@@ -399,7 +399,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         } catch (IOException e) {
             throw new EngineException("saving the transactions since the log reset: reading " + newest + ": " + e, e);
         }
-        Surplus kept = new SurplusFile(tools, ResetLogSurplus.of(traits().positionKind(), lastWrite))
+        Surplus kept = new SurplusFile(tools, ResetLogTransactions.of(traits().positionKind(), lastWrite))
                 .keep(serverId, logs, directory, deadline);
         return kept.transactions() == 0 ? null : kept;
     }

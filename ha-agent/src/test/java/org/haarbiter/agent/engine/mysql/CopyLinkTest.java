@@ -166,7 +166,8 @@ class CopyLinkTest {
                 new Credentials("repl", "secret"),
                 ReplicationTls.NONE,
                 new ServerLimits(1_000, 1_000, 1_000, 100),
-                new RebuildSettings(directory, null, null, null, port.port(), null));
+                new RebuildSettings(directory, null, null, null, port.port(), null),
+                false);
         List<Socket> silent = new ArrayList<>();
         try (MariadbEngine engine = new MariadbEngine(settings)) {
             while (silent.size() < 40) {

@@ -81,7 +81,8 @@ class SourceTrialTest {
                 new Credentials("repl", PASSWORD),
                 tls,
                 new ServerLimits(1_000, 1_000, 1_000, 100),
-                new RebuildSettings(directory, null, null, null, 0, null));
+                new RebuildSettings(directory, null, null, null, 0, null),
+                false);
         return new SourceTrial(settings, source.address(), mariadb, System.nanoTime() + TimeUnit.SECONDS.toNanos(10))
                 .problem(null, false);
     }
