@@ -17,8 +17,11 @@ import org.haarbiter.words.Sighting;
  * of the current epoch, so the agent's stored epoch gives no hint. These faults have their own random stream.
  */
 final class RestoreFaults {
-    /** An agent without its state takes 750 ms to fence, which only a lease that was renewed just before covers. */
-    private static final long FRESH_LEASE_NANOS = 850_000_000;
+    /**
+     * An agent without its state begins to fence 750 ms after its start, which only a lease that was renewed just before covers (see
+     * docs/guarantees.md). {@link SimAgent#leaseNanos} excludes the 250 ms reserved for fencing, so it is at most 750 ms.
+     */
+    private static final long FRESH_LEASE_NANOS = 650_000_000;
 
     private final World world;
     private final Faults faults;
@@ -162,7 +165,7 @@ final class RestoreFaults {
         if (!agent.up() || agent.frozen() || (server.writable && agent.leaseNanos() < FRESH_LEASE_NANOS)) {
             return;
         }
-        world.count("fault-state-lost");
+        world.count(server.writable ? "fault-state-lost-writable" : "fault-state-lost");
         world.timeline.note("the agent of " + server.name + " loses its state directory");
         if (server.writable) {
             if (agent.leave()) {

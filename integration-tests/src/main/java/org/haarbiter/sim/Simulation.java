@@ -20,30 +20,31 @@ import org.jspecify.annotations.Nullable;
 
 /** One run from one seed: first faults, then everything heals and progress is demanded. */
 public final class Simulation {
-    /** Every tenth seed, starting with this one, has probe faults. A fixed pattern lets a run select only those seeds. */
-    static final int PROBE_FAULTS_FIRST_SEED = 8;
+    /** Faults that only some seeds inject. A fixed pattern lets a run select those seeds with {@code --from} and {@code --step}. */
+    enum ExtraFaults {
+        /** {@link MasterRestoreFaults}. */
+        RESTORED_MASTERS(3, 10),
+        /** {@link OutsiderFaults}. */
+        OUTSIDERS(5, 10),
+        /** {@link RestoreFaults}. */
+        RESTORED_MEMBERS(7, 10),
+        /** {@link ProbeFaults}. */
+        PROBES(8, 10),
+        /** A primary is cut off from its replicas. */
+        ISOLATION(17, 20);
 
-    static final int PROBE_FAULTS_STEP = 10;
+        final int firstSeed;
+        final int step;
 
-    /** Every twentieth seed, starting with this one, also cuts a primary off from its replicas. */
-    private static final int ISOLATION_FIRST_SEED = 17;
+        ExtraFaults(int firstSeed, int step) {
+            this.firstSeed = firstSeed;
+            this.step = step;
+        }
 
-    private static final int ISOLATION_STEP = 20;
-
-    /** Seeds that end in this digit also have {@link RestoreFaults}. */
-    static final int RESTORE_FAULTS_FIRST_SEED = 7;
-
-    static final int RESTORE_FAULTS_STEP = 10;
-
-    /** Seeds that end in this digit also restore or empty all masters. */
-    static final int MASTER_RESTORE_FIRST_SEED = 3;
-
-    static final int MASTER_RESTORE_STEP = 10;
-
-    /** Seeds that end in this digit also connect replicas without an agent. */
-    static final int OUTSIDER_FAULTS_FIRST_SEED = 5;
-
-    static final int OUTSIDER_FAULTS_STEP = 10;
+        boolean injectedBy(long seed) {
+            return seed % step == firstSeed;
+        }
+    }
 
     private static final long SECOND = 1_000_000_000L;
     private static final long PATIENCE = 8 * SECOND;
@@ -97,21 +98,14 @@ public final class Simulation {
                         open,
                         chance.percent(90) ? WhenArbiterLost.HOLD : WhenArbiterLost.FENCE,
                         groups,
-                        seed % PROBE_FAULTS_STEP == PROBE_FAULTS_FIRST_SEED),
+                        ExtraFaults.PROBES.injectedBy(seed)),
                 chance.split("world"),
                 everything);
         world.timeline.note("seed " + seed + ": " + world.shape);
         String invariant = null;
         String sentence = "";
         try {
-            play(
-                    seed % MASTER_RESTORE_STEP == MASTER_RESTORE_FIRST_SEED,
-                    world,
-                    chance,
-                    fleet > 0,
-                    seed % ISOLATION_STEP == ISOLATION_FIRST_SEED,
-                    seed % RESTORE_FAULTS_STEP == RESTORE_FAULTS_FIRST_SEED,
-                    seed % OUTSIDER_FAULTS_STEP == OUTSIDER_FAULTS_FIRST_SEED);
+            play(seed, world, chance, fleet > 0);
         } catch (Truth.Violation e) {
             invariant = e.invariant;
             sentence = String.valueOf(e.getMessage());
@@ -164,14 +158,7 @@ public final class Simulation {
                         Drills.KILL);
     }
 
-    private static void play(
-            boolean masterRestores,
-            World world,
-            Chance chance,
-            boolean storm,
-            boolean isolation,
-            boolean restores,
-            boolean outsiders) {
+    private static void play(long seed, World world, Chance chance, boolean storm) {
         Faults faults = new Faults(world, chance.split("faults"));
         long safety = (8 + chance.below(8)) * SECOND;
         world.timeline.after(chance.percent(80) ? 2_500_000_000L : 0, () -> faults.between(safety));
@@ -179,16 +166,16 @@ public final class Simulation {
         if (world.shape.probeFaults()) {
             new ProbeFaults(world, faults, chance.split("probe-faults")).start();
         }
-        if (isolation) {
+        if (ExtraFaults.ISOLATION.injectedBy(seed)) {
             faults.isolatePrimary(chance.split("isolation"), safety);
         }
-        if (restores) {
+        if (ExtraFaults.RESTORED_MEMBERS.injectedBy(seed)) {
             new RestoreFaults(world, faults, chance.split("restore-faults")).start();
         }
-        if (masterRestores) {
+        if (ExtraFaults.RESTORED_MASTERS.injectedBy(seed)) {
             new MasterRestoreFaults(world, faults, chance.split("master-restore-faults")).start();
         }
-        if (outsiders) {
+        if (ExtraFaults.OUTSIDERS.injectedBy(seed)) {
             new OutsiderFaults(world, faults, chance.split("outsider-faults")).start();
         }
         if (storm) {

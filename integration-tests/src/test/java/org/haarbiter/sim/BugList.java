@@ -8,10 +8,12 @@ import static org.haarbiter.sim.PlantedBugs.words;
 
 import java.util.List;
 import org.haarbiter.sim.PlantedBugs.Bug;
+import org.haarbiter.sim.Simulation.ExtraFaults;
 
 /** The planted bugs. One that isn't found asks for richer faults, not for its removal. */
 @SuppressWarnings("StringConcatToTextBlock") // each line is a line of the source that is replaced
 final class BugList {
+    private static final String SPLIT_BRAIN = "1 one writer";
     private static final String LOST_WRITE = "3 lossless means lossless";
     private static final String STALE_REPORT = "18 reports reflect a promotion";
 
@@ -21,155 +23,148 @@ final class BugList {
         return new Bug(story, file, List.of(right, wrong), 1, seeds);
     }
 
-    /** A mutant that only the seeds with probe faults can catch, and that must break the given invariant. */
-    private static Bug probeBug(String story, String invariant, String file, String right, String wrong) {
-        return new Bug(
-                story,
-                file,
-                List.of(right, wrong),
-                Simulation.PROBE_FAULTS_FIRST_SEED,
-                Simulation.PROBE_FAULTS_STEP,
-                2_000,
-                invariant);
-    }
-
-    /** A mutant that needs {@link RestoreFaults}, and that must break the given invariant. */
-    private static Bug restoreBug(String story, String invariant, String file, String right, String wrong) {
-        return new Bug(
-                story,
-                file,
-                List.of(right, wrong),
-                Simulation.RESTORE_FAULTS_FIRST_SEED,
-                Simulation.RESTORE_FAULTS_STEP,
-                2_000,
-                invariant);
-    }
-
-    /** A mutant that only the seeds with restored masters can catch. */
-    private static Bug masterRestoreBug(String story, String file, String right, String wrong) {
-        return new Bug(
-                story,
-                file,
-                List.of(right, wrong),
-                Simulation.MASTER_RESTORE_FIRST_SEED,
-                Simulation.MASTER_RESTORE_STEP,
-                2_000,
-                null);
-    }
-
-    /** A mutant of the rule for unmanaged acks that must lose a write in a seed with {@link OutsiderFaults}. */
-    private static Bug outsiderBug(String story, String right, String wrong) {
-        return new Bug(
-                story,
-                master("rules/UnmanagedAcksRule"),
-                List.of(right, wrong),
-                Simulation.OUTSIDER_FAULTS_FIRST_SEED,
-                Simulation.OUTSIDER_FAULTS_STEP,
-                2_000,
-                LOST_WRITE);
+    /** A mutant that must break the given invariant in one of the seeds that inject the given faults. */
+    private static Bug bug(
+            ExtraFaults faults, String story, String invariant, String file, String right, String wrong) {
+        return new Bug(story, file, List.of(right, wrong), faults.firstSeed, faults.step, 2_000, invariant);
     }
 
     static final List<Bug> USUAL = List.of(
-            masterRestoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MASTERS,
                     "restored masters ignore an agent that knows more than the log",
+                    Truth.EPOCH_REUSED,
                     master("hearing/EpochReports"),
                     "if (!group.knows(report.stamp)) {",
                     "if (report.stamp.epoch() < 0) {"),
-            masterRestoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MASTERS,
                     "restored masters act before enough agents have reported",
+                    "2 epochs only grow",
                     master("hearing/EpochReports"),
                     "return confirmed || enoughReported(group);",
                     "return true;"),
-            masterRestoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MASTERS,
                     "restored masters adopt a group below the epoch that its agents have stored",
+                    Truth.EPOCH_REUSED,
                     master("state/MemberEntries"),
                     "Math.max(reportedEpoch, former",
                     "Math.max(0, former"),
-            outsiderBug(
+            bug(
+                    ExtraFaults.OUTSIDERS,
                     "a semi-sync outsider is noticed only if the primary has more clients than the group has replicas",
+                    LOST_WRITE,
+                    master("rules/UnmanagedAcksRule"),
                     "if (count <= 0) {",
                     "if (replicas.acknowledging() <= group.followers().size()) {"),
-            outsiderBug(
+            bug(
+                    ExtraFaults.OUTSIDERS,
                     "the lossless proof forgets a semi-sync outsider that has left",
+                    LOST_WRITE,
+                    master("rules/UnmanagedAcksRule"),
                     "connected != null ? connected : group.reign().unmanagedAcks();",
                     "connected != null ? connected : \"\";"),
-            outsiderBug(
+            bug(
+                    ExtraFaults.OUTSIDERS,
                     "an outsider's acks stop mattering before the replicas have caught up",
+                    LOST_WRITE,
+                    master("rules/UnmanagedAcksRule"),
                     "return replicasCaughtUp(view)",
                     "return view.in(ServerState.RUNNING, group.primary())"),
-            restoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
                     "a restarted primary is trusted without its replicas, though it was restored from a snapshot",
                     LOST_WRITE,
                     master("rules/Holders"),
                     "needsReplicasProof(view.adopted(), primary) || awaitsComparison(view, primary);",
                     "!view.adopted().losslessByAcknowledgements() && awaitsComparison(view, primary);"),
-            restoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
                     "a restarted master counts a restored replica in the lossless proof",
                     LOST_WRITE,
                     master("rules/Holders"),
                     "&& !mayBeRestored(view, h, sealed)",
                     ""),
-            restoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
                     "a restored primary of a group that is not lossless does not wait for its replicas",
                     Truth.RESTORED_OPENED,
                     master("rules/Holders"),
                     " || awaitsComparison(view, primary);",
                     ";"),
-            restoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
                     "a Redis primary that was restored from an older append-only file is trusted to have kept everything",
                     Truth.RESTORED_OPENED,
                     master("rules/Outage"),
                     "if (rolledBack(old, sealed)) {",
                     "if (false) {"),
-            restoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
+                    "an agent that lost its state directory leaves a partitioned primary writable",
+                    SPLIT_BRAIN,
+                    agent("AgentCore"),
+                    "fences.adoptedEarlier();",
+                    ""),
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
                     "a clone's agent displaces the live agent",
                     Truth.CLONE_ACCEPTED,
                     master("hearing/Voices"),
                     "if (s.instance().equals(voice.instance) || (sameAddress && voice.exited)) {",
                     "if (true) {"),
-            restoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
                     "a fenced clone proves that the original primary takes no writes",
-                    "1 one writer",
+                    SPLIT_BRAIN,
                     master("rules/Stopped"),
                     "from == null || !Holders.mayBeClone(view, from);",
                     "true;"),
-            probeBug(
+            bug(
+                    ExtraFaults.PROBES,
                     "a partial probe response confirms a seal with an old position",
                     LOST_WRITE,
                     agent("Steps"),
                     "step instanceof Step.Seal ? now.told() : now.answered();",
                     "now.answered();"),
-            probeBug(
+            bug(
+                    ExtraFaults.PROBES,
                     "a partial probe response reports a drained primary with an old position",
                     LOST_WRITE,
                     agent("Steps"),
                     "return fencedPositionStale ? 0 : hold.fencedEpoch();",
                     "return hold.fencedEpoch();"),
-            probeBug(
+            bug(
+                    ExtraFaults.PROBES,
                     "an unanswered probe replaces the position of a seal with an old one",
                     LOST_WRITE,
                     agent("Probes"),
                     "boolean repeatsOlder = !observation.answered()",
                     "boolean repeatsOlder = began == Long.MIN_VALUE"),
-            probeBug(
+            bug(
+                    ExtraFaults.PROBES,
                     "an unanswered probe counts as a new response",
                     STALE_REPORT,
                     engine("Observation"),
                     "return lateNanos != UNANSWERED;",
                     "return true;"),
-            probeBug(
+            bug(
+                    ExtraFaults.PROBES,
                     "a late probe response counts as a response to the current probe",
                     STALE_REPORT,
                     agent("Probes"),
                     "return observation.answered() ? began - observation.lateNanos() : began;",
                     "return began;"),
-            probeBug(
+            bug(
+                    ExtraFaults.PROBES,
                     "the engine does not mark a late probe response",
                     STALE_REPORT,
                     engine("probe/Watched"),
                     "return lateNanos == 0 ? seen : seen.late(lateNanos);",
                     "return seen;"),
-            probeBug(
+            bug(
+                    ExtraFaults.PROBES,
                     "a partial probe response counts as a report of the required acks",
                     STALE_REPORT,
                     agent("AgentCore"),
@@ -347,7 +342,8 @@ final class BugList {
                     "this.complete = traits.historySurvivesRestart() || knownEpoch == 0;",
                     "this.complete = true;",
                     12_000),
-            restoreBug(
+            bug(
+                    ExtraFaults.RESTORED_MEMBERS,
                     "a MySQL replica that drops its relay log at each start says that it is whole",
                     LOST_WRITE,
                     agent("History"),
