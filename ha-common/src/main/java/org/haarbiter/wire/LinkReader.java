@@ -362,6 +362,7 @@ public final class LinkReader {
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {
         return new EpochStamp(
+                message.getGroupId(),
                 positive(field + ".epoch", message.getEpoch()),
                 positive(field + ".revision", message.getRevision()),
                 message.getToken(),

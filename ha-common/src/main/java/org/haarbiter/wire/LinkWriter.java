@@ -160,6 +160,7 @@ public final class LinkWriter {
 
     private static EpochStampMessage message(EpochStamp stamp) {
         return EpochStampMessage.newBuilder()
+                .setGroupId(stamp.groupId())
                 .setEpoch(stamp.epoch())
                 .setRevision(stamp.revision())
                 .setToken(stamp.token())

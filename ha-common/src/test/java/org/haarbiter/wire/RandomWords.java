@@ -138,6 +138,7 @@ public final class RandomWords {
 
     private EpochStamp stamp() {
         return new EpochStamp(
+                random.nextLong(),
                 count(),
                 count(),
                 random.nextLong(),

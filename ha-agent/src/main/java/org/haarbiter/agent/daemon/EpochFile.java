@@ -12,7 +12,8 @@ import org.haarbiter.words.EpochStamp;
 /** Remembers, over restarts of the agent, the newest epoch that its member was given, with its stamp. For one thread. */
 final class EpochFile {
     private static final String NAME = "epoch";
-    private static final Pattern FORMAT = Pattern.compile("(\\d{1,18}) (\\d{1,18}) ([0-9a-f]{1,16})(?: (\\S+))?");
+    private static final Pattern FORMAT =
+            Pattern.compile("(\\d{1,18}) (\\d{1,18}) ([0-9a-f]{1,16}) ([0-9a-f]{1,16})(?: (\\S+))?");
 
     private final Path file;
 
@@ -31,19 +32,20 @@ final class EpochFile {
         Matcher fields = FORMAT.matcher(text);
         if (!fields.matches()) {
             throw new IOException(file + ": '" + text
-                    + "' (must be EPOCH REVISION TOKEN [PRIMARY]; remove the file if the member is new)");
+                    + "' (must be EPOCH REVISION TOKEN GROUP-ID [PRIMARY]; remove the file if the member is new)");
         }
         return new EpochStamp(
+                Long.parseUnsignedLong(fields.group(4), 16),
                 Long.parseLong(fields.group(1)),
                 Long.parseLong(fields.group(2)),
                 Long.parseUnsignedLong(fields.group(3), 16),
-                Objects.requireNonNullElse(fields.group(4), ""));
+                Objects.requireNonNullElse(fields.group(5), ""));
     }
 
     /** Writes the stamp, and waits until it is on the disk. */
     void write(EpochStamp stamp) throws IOException {
-        String line =
-                stamp.epoch() + " " + stamp.revision() + " " + Long.toHexString(stamp.token()) + " " + stamp.primary();
+        String line = stamp.epoch() + " " + stamp.revision() + " " + Long.toHexString(stamp.token()) + " "
+                + Long.toHexString(stamp.groupId()) + " " + stamp.primary();
         Durable.replace(file, line.strip() + "\n");
     }
 

@@ -52,7 +52,7 @@ class ServedServerTest {
         StopHook.fenceAndClose(settings);
         assertThat(witness.observe(LIMIT).writable()).isTrue();
 
-        new EpochFile(directory).write(new EpochStamp(1, 1, -1, "db-1"));
+        new EpochFile(directory).write(new EpochStamp(-2, 1, 1, -1, "db-1"));
         StopHook.fenceAndClose(settings);
         assertThat(witness.observe(LIMIT).writable()).isFalse();
     }
@@ -94,7 +94,7 @@ class ServedServerTest {
         await(served::up);
         assertThat(server.write("before", 1_000)).isTrue();
 
-        Files.writeString(directory.resolve("epoch"), "1 1 7f db-1");
+        Files.writeString(directory.resolve("epoch"), "1 1 7f 5e db-1");
         stall.set(true);
         await(release::hasQueuedThreads);
         await(() -> {

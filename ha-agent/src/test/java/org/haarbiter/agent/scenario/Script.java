@@ -220,7 +220,7 @@ final class Script {
                 new Traits("mariadb", PositionKind.MARIADB_GTID, survives),
                 limits,
                 session,
-                new EpochStamp(knownEpoch, 0, 0, ""),
+                new EpochStamp(0, knownEpoch, 0, 0, ""),
                 heldUntil,
                 whole,
                 nowNanos);

@@ -49,8 +49,8 @@ final class GroupMemory {
 
     private final Attention attention;
     private final WriteAvailabilityTracker writes;
-    private final Voices voices = new Voices();
-    private final EpochReports epochs = new EpochReports();
+    private Voices voices = new Voices();
+    private EpochReports epochs = new EpochReports();
     private final Speechless speechless = new Speechless();
     private final TreeMap<String, Heard> heard = new TreeMap<>();
 
@@ -133,6 +133,18 @@ final class GroupMemory {
     @Nullable
     Problem heard(Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
         Sighting sighting = heartbeat.sighting();
+        if (adopted != null
+                && adopted.isForeign(
+                        sighting.member(),
+                        sighting.address(),
+                        sighting.peering().stamp())) {
+            return Problem.warning(
+                            ProblemCode.GROUP_ID_MISMATCH,
+                            "The agent of the server at " + sighting.address() + " belongs to another group named "
+                                    + name + ", probably of another arbiter cluster, and is ignored.",
+                            "Correct 'masters' or 'group' in its settings. To add that server to this group instead, stop its agent and delete the file 'epoch' in its state directory.")
+                    .about(sighting.member());
+        }
         if (voices.old(heartbeat)) {
             return null;
         }
@@ -332,6 +344,12 @@ final class GroupMemory {
     boolean applied(Group group, long nowNanos) {
         Group was = adopted;
         adopted = group;
+        if (was == null && epochs.hasForeign(group)) {
+            // A restarted master hears agents before it has applied its log. The group's own agents will report again.
+            voices = new Voices();
+            epochs = new EpochReports();
+            forgetHeard();
+        }
         confirmByPrimary(group);
         attention.news();
         if (was == null || !was.primary().equals(group.primary())) {

@@ -58,6 +58,7 @@ class AvailabilityTest {
                         new TreeMap<>(Map.of("db-1", member("db-1", "north"), "db-2", member("db-2", "south"))),
                         0,
                         0,
+                        0,
                         "x",
                         "x",
                         0)

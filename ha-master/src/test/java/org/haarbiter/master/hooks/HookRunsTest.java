@@ -74,6 +74,7 @@ class HookRunsTest {
                     members,
                     0,
                     0,
+                    0,
                     "rule ADOPT",
                     "they follow",
                     1));

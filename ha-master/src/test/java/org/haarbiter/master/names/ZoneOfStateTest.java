@@ -70,6 +70,7 @@ class ZoneOfStateTest {
                 members,
                 0,
                 0,
+                0,
                 "rule ADOPT",
                 "they follow",
                 1));

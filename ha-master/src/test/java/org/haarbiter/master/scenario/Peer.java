@@ -32,7 +32,7 @@ final class Peer {
     /** The words a script may set. */
     static final String SETTINGS =
             "state, detail, restart, agent, site, address, writable, source, receiving, applying, probed, heard, lag, received, applied,"
-                    + " accepted, sealed, fenced, open, attached, connections, required, waiting, complete, electable, priority, engine, listens, remembered, stored, promised,"
+                    + " accepted, sealed, fenced, open, attached, connections, required, waiting, complete, electable, priority, engine, listens, remembered, stored, foreign, promised,"
                     + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
                     + " unconfirmed, prior, slack, rolled-back, readers, version, uncopied, maxmemory, overfull";
 
@@ -233,6 +233,7 @@ final class Peer {
             case "listens" -> listens = line.yesOrNo(value, setting);
             case "remembered" -> remembered = line.number(value, "an epoch");
             case "stored" -> stamp = line.yesOrNo(value, setting) ? stamp : EpochStamp.NONE;
+            case "foreign" -> stamp = new EpochStamp(-1, line.number(value, "an epoch"), 1, 1, member());
             case "promised" -> promised = line.yesOrNo(value, setting);
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
             case "surplus" -> surplus = value.replace('_', ' ');

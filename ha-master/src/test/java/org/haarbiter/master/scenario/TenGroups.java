@@ -86,6 +86,7 @@ abstract class TenGroups {
                 members,
                 0,
                 0,
+                0,
                 "test",
                 "test",
                 0));

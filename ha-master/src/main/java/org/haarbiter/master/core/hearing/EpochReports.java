@@ -6,6 +6,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Heartbeat;
 import org.haarbiter.words.Sighting;
@@ -22,6 +23,7 @@ public final class EpochReports {
 
     private static final class Report {
         private final String member;
+        private final Endpoint address;
         private EpochStamp stamp = EpochStamp.NONE;
         private long lookAnswered = -1;
 
@@ -30,7 +32,8 @@ public final class EpochReports {
 
         private long arrivedNanos;
 
-        Report(String member) {
+        Report(String member, Endpoint address) {
+            this.address = address;
             this.member = member;
         }
     }
@@ -41,7 +44,8 @@ public final class EpochReports {
     /** Records a heartbeat, and returns true if it has a newer stamp than the agent reported before. */
     public boolean record(Heartbeat heartbeat, long arrivedNanos, long timeoutNanos) {
         Sighting sighting = heartbeat.sighting();
-        Report report = reports.heard(sighting.member(), sighting.agentName(), () -> new Report(sighting.member()));
+        Report report = reports.heard(
+                sighting.member(), sighting.agentName(), () -> new Report(sighting.member(), sighting.address()));
         EpochStamp stamp = sighting.peering().stamp();
         boolean newer = stamp.isAfter(report.stamp) && stamp.epoch() <= MAX_EPOCH;
         if (newer) {
@@ -55,6 +59,12 @@ public final class EpochReports {
         }
         report.arrivedNanos = arrivedNanos;
         return newer;
+    }
+
+    /** True if an agent of another group with the same name has reported, which it can only do before this master knows the group. */
+    public boolean hasForeign(Group group) {
+        return reports.values().stream()
+                .anyMatch(report -> group.isForeign(report.member, report.address, report.stamp));
     }
 
     /** Records that the log's primary was seen writable, or that a rule or an operator has decided on the primary. */

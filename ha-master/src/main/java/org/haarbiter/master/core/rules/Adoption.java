@@ -250,6 +250,18 @@ public final class Adoption {
         return differences.isEmpty() ? null : String.join("; ", differences);
     }
 
+    /** The ID that the log or the agents already have for the group; 0 if there is none. */
+    private static long groupId(View view, Sighting primary) {
+        Group outdated = view.group();
+        if (outdated != null) {
+            return outdated.stamp().groupId();
+        }
+        long ofPrimary = primary.peering().stamp().groupId();
+        return ofPrimary != 0
+                ? ofPrimary
+                : EpochReports.newest(view.said().epochs().stamps()).groupId();
+    }
+
     public static Act adopt(View view, Heard head, boolean acceptDataLoss, String by, String evidence) {
         Sighting primary = head.sighting();
         Group outdated = view.group();
@@ -303,6 +315,7 @@ public final class Adoption {
                         members,
                         outdated == null ? 0 : outdated.epoch(),
                         EpochReports.newest(view.said().epochs().stamps()).epoch(),
+                        groupId(view, primary),
                         by,
                         evidence,
                         view.wallMillis()),

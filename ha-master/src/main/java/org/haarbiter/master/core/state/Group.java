@@ -8,6 +8,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import org.haarbiter.words.Endpoint;
 import org.haarbiter.words.EpochStamp;
 import org.haarbiter.words.Position;
 import org.haarbiter.words.PositionKind;
@@ -305,13 +306,30 @@ public record Group(
     /** The stamp of the newest decision, which every goal carries. */
     public EpochStamp stamp() {
         Revisions revisions = history.past().revisions();
-        return new EpochStamp(epoch, revisions.newest(), revisions.newestToken(), choosing() ? "" : reign.primary());
+        return new EpochStamp(
+                history.past().groupId(),
+                epoch,
+                revisions.newest(),
+                revisions.newestToken(),
+                choosing() ? "" : reign.primary());
     }
 
     /** True if this log issued the stamp, or adopted the group after it. False means that an agent with the stamp knows more than the log. */
     public boolean knows(EpochStamp stamp) {
         return stamp.epoch() < history.past().firstEpoch()
                 || (stamp.epoch() <= epoch && history.past().revisions().includes(stamp));
+    }
+
+    /**
+     * True if an agent with this stamp belongs to another group of the same name. A server at the member's recorded address is never foreign:
+     * it may have been adopted anew by masters that this log does not know.
+     */
+    public boolean isForeign(String member, Endpoint address, EpochStamp stamp) {
+        if (stamp.groupId() == 0 || stamp.groupId() == history.past().groupId()) {
+            return false;
+        }
+        Member known = members.get(member);
+        return known == null || !known.address().equals(address);
     }
 
     private boolean choosing() {

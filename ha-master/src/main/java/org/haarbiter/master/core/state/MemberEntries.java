@@ -30,6 +30,7 @@ public final class MemberEntries {
      * @param acceptDataLoss whether an operator accepts that data on other members may be lost
      * @param replacedEpoch the epoch of the log's outdated record of the group, which this adoption replaces; 0 if the log has none
      * @param reportedEpoch the highest epoch that an agent reported; the group continues above it
+     * @param groupId the ID that the group has had so far; 0 to draw a new one
      */
     @Entry.Kind("group-adopted")
     public record GroupAdopted(
@@ -42,6 +43,7 @@ public final class MemberEntries {
             SortedMap<String, Member> members,
             long replacedEpoch,
             long reportedEpoch,
+            long groupId,
             String by,
             String evidence,
             long wallMillis)
@@ -108,7 +110,12 @@ public final class MemberEntries {
                     new Group.History(
                             Streak.NONE,
                             Lineage.adopted(members, start.primary()),
-                            new Past(epoch, new TreeSet<>(), false, Revisions.NONE)),
+                            new Past(
+                                    groupId == 0 ? Revisions.token(index, wallMillis) : groupId,
+                                    epoch,
+                                    new TreeSet<>(),
+                                    false,
+                                    Revisions.NONE)),
                     new Group.Names(
                             classes,
                             Serving.ofAll(new TreeSet<>(members.keySet())),

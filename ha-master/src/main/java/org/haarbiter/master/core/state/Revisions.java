@@ -29,8 +29,12 @@ public record Revisions(long newest, List<Long> tokens) {
      */
     Revisions next(AuditEvent event) {
         List<Long> kept = new ArrayList<>(tokens.subList(tokens.size() < KEPT ? 0 : 1, tokens.size()));
-        kept.add((event.index() << 44) ^ event.wallMillis());
+        kept.add(token(event.index(), event.wallMillis()));
         return new Revisions(newest + 1, kept);
+    }
+
+    static long token(long index, long wallMillis) {
+        return (index << 44) ^ wallMillis;
     }
 
     long newestToken() {
