@@ -161,6 +161,10 @@ public final class AgentMain {
         }
         try {
             AgentSettings settings = AgentSettings.read(file);
+            if (StopHook.managedByAnotherAgent(settings)) {
+                LoggerFactory.getLogger(StopHook.class).info("the server is left as it is: another agent manages it");
+                return 0;
+            }
             // Not closed: closing waits for threads, and this process ends now.
             return StopHook.fence(settings, settings.server().open(), many ? StopHook.SHARED_LIMIT : StopHook.LIMIT)
                     ? 0

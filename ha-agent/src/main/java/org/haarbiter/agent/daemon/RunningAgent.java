@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.http.HttpPort.Reply;
 import org.haarbiter.link.PortLimits;
@@ -35,13 +36,14 @@ final class RunningAgent {
 
     private final AgentSettings settings;
     private final Supervision supervision;
+    private final HostLock lock;
     private final AgentNode node;
     private final List<OpenPort> pages = new ArrayList<>();
 
     /**
      * Starts at once.
      *
-     * @throws IOException if a port or the state directory can't be used; nothing of the agent is left then
+     * @throws IOException if another agent manages the server, or a port or the state directory can't be used; nothing of the agent is left then
      * @throws SettingsException if a certificate can't be used
      */
     RunningAgent(AgentSettings settings, ServiceUnit unit, Consumer<String> status) throws IOException {
@@ -53,7 +55,14 @@ final class RunningAgent {
                         + settings.timing().heartbeatMillis();
         long renewalNanos = Ticker.SYSTEM.nanos() - TimeUnit.MILLISECONDS.toNanos(sinceRenewalMillis);
         Tls tls = settings.tls() == null ? null : Tls.load(settings.tls());
-        Engine engine = settings.server().open();
+        this.lock = lock(settings);
+        Engine engine;
+        try {
+            engine = settings.server().open();
+        } catch (RuntimeException e) {
+            lock.close();
+            throw e;
+        }
         try {
             this.node = new AgentNode(
                     settings.identity(),
@@ -66,6 +75,7 @@ final class RunningAgent {
                     supervision);
         } catch (IOException e) {
             engine.close();
+            lock.close();
             throw e;
         }
         node.lastRenewalBefore(renewalNanos);
@@ -80,6 +90,24 @@ final class RunningAgent {
                 "agent of member {} of group {} is up",
                 settings.identity().member(),
                 settings.identity().group());
+    }
+
+    /**
+     * The masters take a new agent beside the same server process for a restart. The displaced agent would keep its last goal, and make a
+     * former primary writable again.
+     */
+    private static HostLock lock(AgentSettings settings) throws IOException {
+        HostLock lock = HostLock.tryAcquire(lockName(settings));
+        if (lock == null) {
+            throw new IOException("another agent on this host already manages " + lockName(settings)
+                    + ". Stop that agent first; 'ss -xap | grep @ha-arbiter' lists the agents' processes");
+        }
+        return lock;
+    }
+
+    static String lockName(AgentSettings settings) {
+        return settings.identity().group() + "/" + settings.identity().member() + " at "
+                + settings.identity().address();
     }
 
     private void openPorts(Engine engine, @Nullable Tls tls) throws IOException {
@@ -134,6 +162,7 @@ final class RunningAgent {
     void close() {
         node.close();
         pages.forEach(OpenPort::close);
+        lock.close();
     }
 
     /** Does for an agent that stands still what systemd does for a process: ends its work, and runs the stop hook. */

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.daemon;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
@@ -7,6 +8,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Patience;
+import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -59,6 +61,19 @@ final class StopHook {
                 Duration.ofMillis(settings.timing().hungMillis()),
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
                 limit);
+    }
+
+    /** True if these settings are those of a second agent, which has never managed the server and was kept from starting by the first. */
+    static boolean managedByAnotherAgent(AgentSettings settings) {
+        if (EpochFile.exists(settings.stateDirectory())) {
+            return false;
+        }
+        try (HostLock lock = HostLock.tryAcquire(RunningAgent.lockName(settings))) {
+            return lock == null;
+        } catch (IOException e) {
+            LOG.warn("cannot tell whether another agent manages the server: {}", e.getMessage());
+            return false;
+        }
     }
 
     private static boolean markedAsAdopted(AgentSettings settings, Engine engine) {

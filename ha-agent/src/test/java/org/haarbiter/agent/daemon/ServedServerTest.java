@@ -1,6 +1,7 @@
 package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,8 +33,12 @@ class ServedServerTest {
 
     private AgentSettings openPrimary(Path directory) throws Exception {
         new MemoryEngine(fleet, server).promote(new Promotion(1, "", 0), () -> true, LIMIT);
+        return settings(directory, 17_409);
+    }
+
+    private AgentSettings settings(Path directory, int agentPort) {
         return new AgentSettings(
-                new Identity("members", "a", "here", server.address(), new Endpoint("127.0.0.1", 17_409), true),
+                new Identity("members", "a", "here", server.address(), new Endpoint("127.0.0.1", agentPort), true),
                 List.of(new Endpoint("127.0.0.1", 1)),
                 directory,
                 null,
@@ -55,6 +60,27 @@ class ServedServerTest {
         new EpochFile(directory).write(new EpochStamp(-2, 1, 1, -1, "db-1"));
         StopHook.fenceAndClose(settings);
         assertThat(witness.observe(LIMIT).writable()).isFalse();
+    }
+
+    @Test
+    void aSecondAgentOfTheSameServerStartsOnlyAfterTheFirstHasStopped(@TempDir Path directory) throws Exception {
+        AgentSettings second = settings(directory.resolve("second"), 17_410);
+        AgentSettings first = openPrimary(directory.resolve("first"));
+        RunningAgent running = new RunningAgent(first, ServiceUnit.none(), status -> {});
+        try {
+            assertThatIOException()
+                    .isThrownBy(() -> new RunningAgent(second, ServiceUnit.none(), status -> {}).close())
+                    .withMessageContaining("another agent on this host already manages members/a at 127.0.0.1:13306");
+            assertThat(StopHook.managedByAnotherAgent(second)).isTrue();
+
+            // Any local user can take the lock, so it must not disarm the hook of an agent that has had a lease.
+            new EpochFile(first.stateDirectory()).write(new EpochStamp(1, 1, 1, 1, "a"));
+            assertThat(StopHook.managedByAnotherAgent(first)).isFalse();
+        } finally {
+            running.close();
+        }
+        assertThat(StopHook.managedByAnotherAgent(second)).isFalse();
+        new RunningAgent(second, ServiceUnit.none(), status -> {}).close();
     }
 
     @Test
@@ -108,6 +134,7 @@ class ServedServerTest {
         await(served::up);
         served.want(null);
         assertThat(served.left().get()).isTrue();
+        served.ended().get();
     }
 
     private static void await(BooleanSupplier condition) {
