@@ -22,7 +22,7 @@ final class MariadbFitness {
 
     private static final String RUNNING =
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','binlog_format','tx_read_only',"
-                    + "'log_bin','log_slave_updates',"
+                    + "'log_bin','log_slave_updates','wsrep_on','wsrep_provider',"
                     + "'slave_exec_mode','replicate_events_marked_for_skip','"
                     + String.join("','", FILTERS) + "')";
 
@@ -56,6 +56,7 @@ final class MariadbFitness {
                                     + " (must be ROW). The data on the replicas of such a primary can diverge.",
                             "Run SET GLOBAL binlog_format=ROW, then reconnect the clients."));
         }
+        MysqlFitness.clusterMode(variables, found);
         MysqlFitness.execMode(variables, "slave_exec_mode", found);
         MysqlFitness.readOnlyTransactions(variables, "tx_read_only", found);
         String marked = variables.named("replicate_events_marked_for_skip");

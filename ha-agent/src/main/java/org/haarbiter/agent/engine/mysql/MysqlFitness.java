@@ -11,7 +11,7 @@ final class MysqlFitness {
     /** The query for variables that can be changed while the server runs. */
     private static final String RUNNING = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
             + " ('read_only','binlog_format','replica_exec_mode','transaction_read_only',"
-            + "'gtid_mode','log_bin','log_replica_updates')";
+            + "'gtid_mode','log_bin','log_replica_updates','wsrep_on','wsrep_provider','group_replication_group_name')";
 
     private static final String FILTERS =
             "SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_filters"
@@ -71,6 +71,7 @@ final class MysqlFitness {
                                     ? "Run SET GLOBAL binlog_format=ROW, then reconnect the clients."
                                     : "Run: STOP REPLICA SQL_THREAD; SET GLOBAL binlog_format=ROW; START REPLICA"));
         }
+        clusterMode(variables, found);
         execMode(variables, "replica_exec_mode", found);
         readOnlyTransactions(variables, "transaction_read_only", found);
         logs(variables, "log_replica_updates", follows, found);
@@ -244,6 +245,24 @@ final class MysqlFitness {
                             ProblemCode.GTID_DISABLED,
                             "gtid_mode is " + gtids + " (must be ON), so no replica could replicate from this server.",
                             Findings.configure("gtid_mode=ON and enforce_gtid_consistency=ON")));
+        }
+    }
+
+    /** Reports a node of Galera or Group Replication, on MySQL and MariaDB. Such a cluster decides itself which nodes are writable. */
+    static void clusterMode(Rows variables, Findings found) {
+        String provider = variables.named("wsrep_provider");
+        if (variables.named("wsrep_on").equals("ON") && !provider.isEmpty() && !provider.equalsIgnoreCase("none")) {
+            found.obstacle(Problem.critical(
+                    ProblemCode.SERVER_MODE_UNSUPPORTED,
+                    "The server is a Galera node (wsrep_on is ON). Writes to the other nodes would bypass its fence.",
+                    "Stop this agent. The arbiter manages only servers without a wsrep_provider."));
+        }
+        if (!variables.named("group_replication_group_name").isEmpty()) {
+            found.obstacle(
+                    Problem.critical(
+                            ProblemCode.SERVER_MODE_UNSUPPORTED,
+                            "The server is configured for Group Replication (group_replication_group_name is set), which elects its own primary.",
+                            "Stop this agent. If the server has left its group for good, run: UNINSTALL PLUGIN group_replication"));
         }
     }
 
