@@ -1,8 +1,12 @@
 package org.haarbiter.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
@@ -16,6 +20,7 @@ import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.MysqlSettings;
 import org.haarbiter.lab.Account;
 import org.haarbiter.lab.MysqlServer;
+import org.haarbiter.lab.Privileges;
 import org.haarbiter.lab.ReplicatedGroup;
 import org.haarbiter.lab.ServerPlan;
 import org.haarbiter.lab.SqlServer;
@@ -60,6 +65,26 @@ class MysqlEngineIT extends SqlContract {
             primary.server.terminate();
             primary.server.awaitEnd(Seat.LIMIT);
             assertThat(writers.acknowledged).isEmpty();
+        }
+    }
+
+    @Test
+    void sealDoesNotWaitForAConnectionAttempt() throws Exception {
+        Privileges.assumeRoot("reset the server's connections");
+        seats(1);
+        Seat<SqlServer> replica = seats.get(0);
+        replica.server.asRoot("SET GLOBAL replica_net_timeout=3600");
+        try (ServerSocket silentSource = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            silentSource.setSoTimeout((int) Seat.LIMIT.toMillis());
+            replica.server.asRoot(
+                    "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_USER='repl', SOURCE_PORT="
+                            + silentSource.getLocalPort(),
+                    "START REPLICA");
+            try (Socket attempt = silentSource.accept()) {
+                replica.await("the source", seen -> seen.source() != null);
+                replica.engine.seal(Seat.LIMIT);
+                assertThatThrownBy(attempt.getInputStream()::read).hasMessageContaining("reset");
+            }
         }
     }
 

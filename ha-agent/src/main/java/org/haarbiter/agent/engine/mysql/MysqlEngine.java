@@ -400,17 +400,20 @@ public final class MysqlEngine extends SqlEngine {
      * it the stop; no member could be promoted meanwhile. Readers may come back once this server follows a source again.
      */
     private List<Rows> cutInput(String sql, long deadline) throws EngineException, SqlProblem {
-        long now = System.nanoTime();
-        // A lock wait timeout arrives just after the first interval. Only that error shows a former primary's stranded
-        // commits.
+        long began = System.nanoTime();
+        long readersNanos = began + Math.min(Standstill.READERS_NANOS, (deadline - began) / 2);
+        // A lock wait timeout arrives just after this loop. Only that error shows a former primary's stranded commits.
         ResumableQuery query = new ResumableQuery(sql);
-        try {
-            return tryRun(query, now + Math.min(Standstill.READERS_NANOS, (deadline - now) / 2));
-        } catch (SqlProblem e) {
-            if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
-                throw e;
+        do {
+            try {
+                return tryRun(query, Math.min(readersNanos, System.nanoTime() + ASK_NANOS));
+            } catch (SqlProblem e) {
+                if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
+                    throw e;
+                }
             }
-        }
+            abortConnectionAttempt();
+        } while (System.nanoTime() - readersNanos < 0);
         attempt(
                 "cutting readers, of whom one may hold up replication",
                 false,
@@ -419,6 +422,15 @@ public final class MysqlEngine extends SqlEngine {
                 System.nanoTime() + CUT_NANOS);
         // The offline mode spares administrative accounts, such as a backup's.
         return tryRunPastReaders(query, deadline);
+    }
+
+    /** Resets the receiver thread's connection while it is being opened. The thread would ignore a stop for up to {@code replica_net_timeout}. */
+    private void abortConnectionAttempt() throws EngineException {
+        Replication now = lastReplication();
+        Endpoint source = now == null || now.input() != Replication.Input.TRYING ? null : now.source();
+        if (source != null) {
+            resetOutgoing(source.port(), server());
+        }
     }
 
     private static boolean notAReplica(SqlProblem e) {
