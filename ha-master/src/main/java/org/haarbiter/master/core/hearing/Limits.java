@@ -33,8 +33,8 @@ public record Limits(
     /**
      * How long a step may take, or must have lasted, before the leader goes on.
      *
-     * @param drainMillis how long a planned switch may keep the primary drained before it is given up. Also how long an unplanned
-     *     switch of a Redis group waits for a replica that runs and isn't sealed
+     * @param drainMillis how long a planned switch may keep the primary drained before it is given up. Also how long a manual
+     *     failover, or any failover of a Redis group, waits for a replica that runs and isn't sealed
      * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
      * @param noAcknowledgerMillis how long commits may wait for acknowledgements that nobody gives before fewer are asked for
      */

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.hearing;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.OnNoAcknowledger;
+import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.words.ServerState;
 import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
@@ -112,13 +113,19 @@ public final class Suitability {
         return reason;
     }
 
-    /** True if the member is one of several replicas, and its agent cannot connect to the primary's server. */
+    /**
+     * True if the member is one of several replicas, and its agent cannot connect to the primary's server. Agents forget that result
+     * when the primary's server exits, so every replica counts as cut off from then until the failover ends.
+     */
     private static boolean cutOffFromPrimary(View view, String name) {
         Heard last = view.heard().get(name);
         Unreached why = last == null
                 ? null
                 : last.sighting().fitness().unreached().get(view.adopted().primary());
-        return why != null && !why.refused() && view.adopted().followers().size() > 1;
+        boolean primaryFailed = view.adopted().phase() instanceof Phase.Sealing
+                || !view.in(ServerState.RUNNING, view.adopted().primary());
+        boolean cutOff = why == null ? primaryFailed : !why.refused();
+        return cutOff && view.adopted().followers().size() > 1;
     }
 
     /**

@@ -64,7 +64,7 @@ public final class Choice {
      * @param candidates those of them that hold the most, and may be promoted
      * @param old the old primary, if it may take over again
      * @param returned a member that was away, and may take over
-     * @param another an operator wants another primary, and the replicas still have time to answer
+     * @param another see {@link #wantsAnother}
      */
     private record Field(
             Phase.Sealing sealing,
@@ -106,17 +106,31 @@ public final class Choice {
         if (!missing.isEmpty() && view.phaseNanos() < Limits.nanos(patience)) {
             return new Hold("waiting for " + String.join(", ", missing) + " to be sealed");
         }
-        return amongSealed(view, sealing, sealed);
+        return amongSealed(view, sealing, sealed, wantsAnother(view, sealing, !missing.isEmpty()));
+    }
+
+    /**
+     * True while the old primary must not take over again, because the switch is meant to replace it and a replica may only be late. A
+     * replica that is trying to reconnect to its source can take seconds to seal.
+     *
+     * @param sealPending true if a running replica is not sealed yet
+     */
+    private static boolean wantsAnother(View view, Phase.Sealing sealing, boolean sealPending) {
+        Limits limits = view.limits();
+        if (sealing.trigger() == Trigger.PRIMARY_ISOLATED) {
+            return sealPending && view.phaseNanos() < Limits.nanos(IsolatedPrimaryRule.CONFIRMATION_MILLIS);
+        }
+        int timeoutMillis =
+                Math.max(limits.silenceMillis(), sealPending ? limits.waits().drainMillis() : 0);
+        return sealing.trigger() == Trigger.MANUAL
+                && sealing.target() == null
+                && view.phaseNanos() < Limits.nanos(timeoutMillis);
     }
 
     /** The second question: can the old primary still write? Acknowledgements make that irrelevant; others wait until it can't. */
-    private static Verdict amongSealed(View view, Phase.Sealing sealing, List<Heard> sealed) {
+    private static Verdict amongSealed(View view, Phase.Sealing sealing, List<Heard> sealed, boolean another) {
         Group group = view.adopted();
         List<Heard> candidates = new ArrayList<>();
-        // A primary that an operator replaces takes over again only if no replica can, not because one answers late.
-        boolean another = sealing.trigger() == Trigger.MANUAL
-                && sealing.target() == null
-                && view.phaseNanos() < Limits.nanos(view.limits().silenceMillis());
         Heard old = another ? null : Holders.oldPrimary(view, sealed);
         boolean oldFirst = sealing.trigger() == Trigger.PRIMARY_RESTARTED;
         if (old != null && Candidacy.mayBe(view, old, sealing) && (oldFirst || sealing.target() != null)) {

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class IsolatedPrimaryRule {
     /** The time that agents need to confirm a partition: two connection attempts that time out, with a delay between them. */
-    private static final long CONFIRMATION_MILLIS = 20_000;
+    static final long CONFIRMATION_MILLIS = 20_000;
 
     private IsolatedPrimaryRule() {}
 

@@ -164,6 +164,12 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
                     ? name + ": it doesn't apply what it receives"
                     : name + ": it receives nothing from " + view.adopted().primary();
         }
-        return view.adopted().durability() == Durability.BOUNDED ? view.beyondBound(heard) : null;
+        Group group = view.adopted();
+        if (!open
+                && IsolatedPrimaryRule.isolated(view)
+                && !heard.received().covers(group.positionKind().parse(group.floor()))) {
+            return name + ": it is missing transactions that " + group.primary() + " had when it became the primary";
+        }
+        return group.durability() == Durability.BOUNDED ? view.beyondBound(heard) : null;
     }
 }
