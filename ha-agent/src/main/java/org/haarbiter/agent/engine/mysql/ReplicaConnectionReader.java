@@ -76,7 +76,9 @@ final class ReplicaConnectionReader {
             return;
         }
         try {
-            last = mariadb ? readMariadb(line, server, deadline) : readMysql(line, server, deadline);
+            last = mariadb
+                    ? readMariadb(line, server, deadline)
+                    : ofMysqlThreads(line.run(server, MYSQL, deadline).get(0), clients);
             rejection = null;
         } catch (SqlProblem e) {
             if (e.kind() != SqlProblem.Kind.REFUSED) {
@@ -96,8 +98,12 @@ final class ReplicaConnectionReader {
         return rejection;
     }
 
-    private static ReplicaConnections readMysql(Line line, ServerProcess server, long deadline) throws SqlProblem {
-        Rows threads = line.run(server, MYSQL, deadline).get(0);
+    /**
+     * Parses the result of {@link #MYSQL}.
+     *
+     * @param semiSyncClients the server's own count
+     */
+    static ReplicaConnections ofMysqlThreads(Rows threads, int semiSyncClients) {
         List<Connection> connections = new ArrayList<>();
         for (int i = 0; i < threads.size(); i++) {
             String semiSync = threads.text(i, 2);
@@ -105,7 +111,14 @@ final class ReplicaConnectionReader {
                 connections.add(new Connection(threads.text(i, 1), threads.text(i, 0)));
             }
         }
-        return ReplicaConnections.of(connections.size(), connections);
+        return ifComplete(Math.max(semiSyncClients, connections.size()), connections);
+    }
+
+    /** A server hides connections without an error if performance_schema is off (MySQL), or the agent lacks PROCESS (MariaDB). */
+    private static ReplicaConnections ifComplete(int acknowledging, List<Connection> connections) {
+        return connections.size() < acknowledging
+                ? ReplicaConnections.UNKNOWN
+                : ReplicaConnections.of(acknowledging, connections);
     }
 
     private ReplicaConnections readMariadb(Line line, ServerProcess server, long deadline) throws SqlProblem {
@@ -133,6 +146,6 @@ final class ReplicaConnectionReader {
             }
         }
         unregistered.forEach(host -> connections.add(new Connection("", host)));
-        return ReplicaConnections.of((int) acknowledging, connections);
+        return ifComplete((int) acknowledging, connections);
     }
 }
