@@ -11,9 +11,11 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.admin.Backup;
 import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.acts.Command;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.FleetEntries;
@@ -89,6 +91,12 @@ class DisasterRecoveryTest {
     @Test
     void aRestoreKeepsThePreviousLogAndIsAuditedAboveEveryOldIndex() throws Exception {
         Files.writeString(Files.createDirectories(data.resolve("log")).resolve("previous"), "");
+        // The lost masters ran 'hactl dns repair' after the backup.
+        long repairedSerial = Objects.requireNonNull(new Command.RaiseSerial(0, "bob", "repair")
+                        .judge(ClusterState.empty(), System.currentTimeMillis() - 60_000)
+                        .entry())
+                .applyTo(ClusterState.empty(), 8)
+                .namesIndex();
         recovery.restore(backup("test"), false);
 
         try (Stream<Path> files = Files.walk(data)) {
@@ -103,7 +111,11 @@ class DisasterRecoveryTest {
                     assertThat(state.fleetPause()).isNotNull();
                     assertThat(event.kind()).isEqualTo("masters-restored");
                     assertThat(event.by()).isEqualTo("alice");
-                    assertThat(state.namesIndex()).isEqualTo(event.index()).isGreaterThan(100_000);
+                    assertThat(event.index()).isGreaterThan(100_000);
+                    assertThat(state.namesIndex())
+                            .as("the zone's serial number")
+                            .isGreaterThanOrEqualTo(event.index())
+                            .isGreaterThan(repairedSerial);
                 }
 
                 @Override

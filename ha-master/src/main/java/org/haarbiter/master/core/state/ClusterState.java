@@ -219,11 +219,12 @@ public record ClusterState(
     }
 
     /**
-     * The state from which restored or recovered masters start. The zone's serial number and the DNS epochs of endpoint groups are log
-     * indexes. They move to the event's index, so that they exceed whatever the lost masters have published.
+     * The state from which restored or recovered masters start. The zone's serial number and the DNS epochs of endpoint groups must
+     * exceed whatever the lost masters have published: log indexes, or the Unix time of a {@link NameEntries.SerialRaised} that the backup
+     * lacks.
      */
     public ClusterState withNewGeneration(AuditEvent event) {
-        return withSerial(event.index(), event);
+        return withSerial(Math.max(event.index(), event.wallMillis() / 1_000), event);
     }
 
     private ClusterState withEndpoints(
