@@ -610,8 +610,11 @@ final class GroupReading {
         if (adopted.acknowledgers() == 0 || !(tooFew || commitsWait())) {
             return null;
         }
-        return Advice.run("To allow writes without one", "group set " + name + " --on-no-acknowledger degrade")
-                .after("Bring a replica up.")
+        Advice advice = pause() != null
+                ? Advice.run(
+                        "No member rejoins and no policy applies during a pause. To end it", "resume " + whatIsPaused())
+                : Advice.run("To allow writes without one", "group set " + name + " --on-no-acknowledger degrade");
+        return advice.after("Bring a replica up.")
                 .problem(
                         ProblemCode.WRITES_WAITING_FOR_ACKS,
                         Severity.CRITICAL,
@@ -1336,12 +1339,15 @@ final class GroupReading {
                     "Correct 'group' or 'engine' in its agent's settings.");
         }
         if (beyond.isEmpty()) {
+            Advice advice = pause() != null
+                    ? Advice.run("No member rejoins during a pause. To end it", "resume " + whatIsPaused())
+                    : new Advice("If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + "'.", "");
             return lacksPurged(last)
                     ? purged(primary, s.member())
-                    : Problem.warning(
+                    : advice.problem(
                             ProblemCode.MEMBER_REJOINING,
-                            "The member stays fenced until it rejoins. It has no errant transactions.",
-                            "If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + "'.");
+                            Severity.WARNING,
+                            "The member stays fenced until it rejoins. It has no errant transactions.");
         }
         String message =
                 "The member has errant " + s.positionKind().unit() + " that " + primary + " lacks: " + beyond + ".";

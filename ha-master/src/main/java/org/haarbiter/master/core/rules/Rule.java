@@ -55,7 +55,7 @@ public enum Rule {
             "In a drill that kills the primary's server the rules for lost primaries do the rest; one that hits nothing ends.",
             Drilled::check),
     REOPEN_PAUSED(
-            "A primary that is restarted while its group is paused opens again; nobody else is promoted.",
+            "A primary that is restarted while its group is paused opens again. If it has lost writes, a replica that has them is promoted.",
             Paused::reopen),
     PAUSED("A pause stops everything automatic; commands still work.", Paused::check),
     PRIMARY_DEAD("When the primary's process has ended, a replica takes over.", Lost::dead),
