@@ -201,6 +201,7 @@ final class AdminClient {
                 next.addFirst(last);
             }
             TreeSet<Endpoint> asked = new TreeSet<>();
+            TreeSet<Endpoint> answered = new TreeSet<>();
             while (!next.isEmpty()) {
                 Endpoint master = next.removeFirst();
                 if (!asked.add(master)) {
@@ -220,6 +221,7 @@ final class AdminClient {
                     }
                     continue;
                 }
+                answered.add(master);
                 if (answer.status() == 307 || answer.status() == 503) {
                     ErrorView error = error(answer);
                     if (error.leader() != null) {
@@ -256,7 +258,10 @@ final class AdminClient {
                         ExitCode.NO_LEADER,
                         (error.leader() == null
                                         ? error.sentence()
-                                        : "the leader " + error.leader() + " can't be reached")
+                                        : "the leader " + error.leader()
+                                                + (answered.contains(endpoint(error.leader()))
+                                                        ? " responds, but does not lead yet or any more"
+                                                        : " can't be reached"))
                                 + (failures.isEmpty() ? "" : "; " + String.join("; ", failures)),
                         leaderless.body());
             }

@@ -127,7 +127,9 @@ final class ConfirmAddressCommand extends ActCommand {
                     .findFirst()
                     .orElseThrow(() -> new CliException(
                             ExitCode.REFUSED,
-                            "no member '" + parts[0] + "' of group '" + summary.name() + "' reports a new address"));
+                            "no member '" + parts[0] + "' of group '" + summary.name() + "' reports a new address."
+                                    + " If its agent is down or rejected, 'hactl check " + summary.name()
+                                    + "' says why"));
             if (parts.length == 2 && !parts[1].equals(change.to())) {
                 throw new CliException(
                         ExitCode.REFUSED, "the agent of " + parts[0] + " reports " + change.to() + ", not " + parts[1]);

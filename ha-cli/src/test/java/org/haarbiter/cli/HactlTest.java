@@ -919,10 +919,20 @@ class HactlTest {
 
         Result status = hactl("status", "--timeout", "0.5");
         assertThat(status.code()).isEqualTo(4);
-        assertThat(status.out()).contains("critical NO_LEADER: ").contains("orders");
+        assertThat(status.out()).contains("critical NO_LEADER: ", "Recover from a lost quorum", "orders");
         Result pause = hactl("pause", "--fleet", REASON, "--timeout", "0.5");
         assertThat(pause.code()).isEqualTo(4);
         assertThat(pause.err()).contains("there is no leader");
+    }
+
+    @Test
+    void aLeaderThatRespondsIsNotCalledUnreachable() throws IOException {
+        arbiter.leads = false;
+        arbiter.leaderElsewhere = Endpoint.parse(arbiter.address().toString());
+        assertThat(hactl("status").err()).contains("responds, but does not lead yet");
+
+        arbiter.leaderElsewhere = Endpoint.parse("127.0.0.1:" + freePort());
+        assertThat(hactl("status").err()).contains("can't be reached");
     }
 
     @Test

@@ -340,7 +340,9 @@ public final class AgentNode implements AutoCloseable {
                 problems.add(Problem.warning(
                         ProblemCode.MASTER_LINK_DOWN,
                         "The agent cannot reach a master: " + failure + ".",
-                        "Start the master at " + master.remote() + ", and check the network path to it."));
+                        "If the master at " + master.remote()
+                                + " was removed or has moved, delete this address from the agent's settings."
+                                + " Otherwise start that master, and check the network path to it."));
             }
         }
         return problems.size() == sighting.problems().size()

@@ -108,7 +108,7 @@ final class DataDirectory implements AutoCloseable {
                 lockFile.close();
                 throw new RaftStartException(
                         "raft log: the data directory " + path
-                                + " is in use by another process; stop that one, or give this master its own directory",
+                                + " is in use by another process; stop the running master first. Two masters cannot share a directory",
                         null);
             }
             probeFile = new RandomAccessFile(path.resolve(PROBE).toFile(), "rw");

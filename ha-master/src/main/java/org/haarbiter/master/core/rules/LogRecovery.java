@@ -51,9 +51,10 @@ public final class LogRecovery {
                 Math.max(epochs.lastChangeNanos(group), view.leadership().listeningSinceNanos());
         if (view.nowNanos() - sinceNanos < settleNanos) {
             return new Hold(
-                    fact + "; other masters may still manage the group",
+                    fact + "; the masters wait two leases to rule out that other masters manage the group",
                     new Advice(
-                            "If this persists, remove either these or the other masters from the agents' settings.",
+                            "Wait: the masters normally catch up automatically. If this persists, other masters respond to the"
+                                    + " agents: remove either those or these from the agents' settings.",
                             ""));
         }
         Heard primary = view.heardOf(newest.primary());

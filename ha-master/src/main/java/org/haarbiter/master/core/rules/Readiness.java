@@ -116,7 +116,8 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
                     ProblemCode.SEMI_SYNC_NOT_ACTIVE,
                     "Commits of " + group.primary()
                             + " are not known to wait for acknowledgements, so a failover could lose writes.",
-                    "Check that semi-sync replication is installed and that replicas are attached."));
+                    "Bring a replica up: commits wait again once it has caught up. If one is attached already, check that"
+                            + " semi-sync replication is installed."));
         }
         Problem unmanaged = UnmanagedAcksRule.problem(view);
         if (unmanaged != null) {
