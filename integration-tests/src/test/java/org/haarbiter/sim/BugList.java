@@ -123,6 +123,13 @@ final class BugList {
                     "true;"),
             bug(
                     ExtraFaults.PROBES,
+                    "a restarted agent does not fence a busy primary that has not responded yet",
+                    SPLIT_BRAIN,
+                    agent("Fences"),
+                    "ServerState.UNKNOWN && !open)",
+                    "ServerState.UNKNOWN && hold.openEpoch() == 0 && !hold.opening())"),
+            bug(
+                    ExtraFaults.PROBES,
                     "a partial probe response confirms a seal with an old position",
                     LOST_WRITE,
                     agent("Steps"),

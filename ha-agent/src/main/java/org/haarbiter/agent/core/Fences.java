@@ -129,11 +129,11 @@ final class Fences {
 
     private Step.@Nullable Fence asked(
             Observation server, Goal wish, Hold hold, @Nullable Step running, long nowNanos) {
-        if (server.state() == ServerState.DEAD
-                || (server.state() == ServerState.UNKNOWN && hold.openEpoch() == 0 && !hold.opening())) {
+        boolean open = hold.mayWrite(server);
+        // A busy server that an earlier agent left writable may serve its clients without responding to this one.
+        if (server.state() == ServerState.DEAD || (server.state() == ServerState.UNKNOWN && !open)) {
             return null;
         }
-        boolean open = hold.mayWrite(server);
         boolean expired = lease.leftNanos(nowNanos) == 0;
         boolean starts = server.state() == ServerState.STARTING;
         boolean unfenced =
