@@ -71,7 +71,7 @@ final class SimServer extends SimProcess {
     final Endpoint address;
     private final SimNetwork network;
     private final Chance chance;
-    private final String uuid;
+    private final String serverId;
 
     private final List<Long> log = new ArrayList<>();
     private final ArrayDeque<Long> relay = new ArrayDeque<>();
@@ -196,7 +196,8 @@ final class SimServer extends SimProcess {
         this.restartDrops = group.kind == PositionKind.MYSQL_GTID
                 && chance.split("relay_log_recovery").percent(20);
         this.address = new Endpoint(name, 3306);
-        this.uuid = "00000000-0000-0000-0000-%012d".formatted(number);
+        // The masters match this ID with the origins in a position, to tell errant transactions from acknowledged ones.
+        this.serverId = group.kind == PositionKind.MARIADB_GTID ? Integer.toString(number) : group.uuids[number];
         this.holds = sets(servers);
         this.visible = sets(servers);
         this.applied = sets(servers);
@@ -417,7 +418,7 @@ final class SimServer extends SimProcess {
     /** What the agent of a clone sees: this server's present data in another, fenced process. */
     Observation lookAtClone() {
         return new Observation(
-                new ServerStatus(ServerState.RUNNING, "", "clone-of-" + instance(), uuid, "1", false),
+                new ServerStatus(ServerState.RUNNING, "", "clone-of-" + instance(), serverId, "1", false),
                 new ReplicationStatus(source, false, true, receivedText(), appliedText(), 0, -1),
                 new Acknowledgements(0, 0, 0),
                 false,
@@ -902,7 +903,7 @@ final class SimServer extends SimProcess {
             // MariaDB lists the asynchronous connections too. A member's is one only until its agent has corrected
             // that.
             if (!next.down.broken && next.acknowledges) {
-                connections.add(new ReplicaConnections.Connection(next.replica.uuid, next.replica.name));
+                connections.add(new ReplicaConnections.Connection(next.replica.serverId, next.replica.name));
             }
         }
         if (outsider != null && (outsider.semiSync() || !mysql())) {
@@ -1221,7 +1222,7 @@ final class SimServer extends SimProcess {
     /** The observation that the server gives now, if it runs. */
     Observation look() {
         Observation seen = new Observation(
-                new ServerStatus(ServerState.RUNNING, "", instance(), uuid, "1", writable),
+                new ServerStatus(ServerState.RUNNING, "", instance(), serverId, "1", writable),
                 new ReplicationStatus(
                         source,
                         dump != null,
@@ -1276,9 +1277,5 @@ final class SimServer extends SimProcess {
 
     boolean answers() {
         return up() && !frozen() && !starting;
-    }
-
-    String uuid() {
-        return uuid;
     }
 }

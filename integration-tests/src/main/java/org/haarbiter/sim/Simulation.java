@@ -313,7 +313,7 @@ public final class Simulation {
                             new Command.Promote(group.name, likely.name, false, "person", "it was the primary"));
                     if (outcome != null
                             && outcome.sentence().contains("--accept-data-loss")
-                            && world.chance.percent(30)) {
+                            && (world.chance.percent(30) || world.timeline.now() > healed + 2 * PATIENCE)) {
                         world.count("a-person-had-to-accept-loss");
                         world.command(new Command.Promote(group.name, likely.name, true, "person", "it is the newest"));
                     }
