@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.haarbiter.admin.GroupView;
 import org.haarbiter.admin.MemberView;
+import org.haarbiter.lab.DnsQuestion;
 import org.haarbiter.lab.SqlServer;
 import org.haarbiter.lab.WriteLoad;
 import org.junit.jupiter.api.Tag;
@@ -27,28 +28,68 @@ class RestoredMastersIT {
 
     @Test
     void restoredAndEmptyMastersContinueAboveTheEpochsOfAgentsAndDns() throws Exception {
-        Path work = RESOURCES.work();
-        Arena arena = RESOURCES.add(
-                Arena.open(new ArenaPlan(ArenaPlan.Engine.MARIADB, MEMBERS, work, false, 1, "normal", "lossless", "")));
-        arena.makeWhole(LIMIT);
-        Path log = work.resolve("m1").resolve("raft");
-        Path backup = work.resolve("backup");
+        Path work = Files.createDirectory(RESOURCES.work().resolve("a"));
+        try (Arena arena = Arena.open(
+                new ArenaPlan(ArenaPlan.Engine.MARIADB, MEMBERS, work, false, 1, "normal", "lossless", ""))) {
+            restoreAndEmpty(arena, work);
+        }
+    }
+
+    @Test
+    void embeddedDnsServerDoesNotNameTheRestoredLogsPrimary() throws Exception {
+        Path work = Files.createDirectory(RESOURCES.work().resolve("b"));
+        try (Arena arena = Arena.open(
+                new ArenaPlan(ArenaPlan.Engine.REDIS, MEMBERS, work, false, 1, "normal", "bounded", "").withOwnDns())) {
+            backUpAndSwitch(arena, work);
+            String primary = arena.awaitPrimary(LIMIT).address().host();
+            restore(arena, work);
+            long deadline = System.nanoTime() + LIMIT.toNanos();
+            while (true) {
+                try {
+                    assertThat(DnsQuestion.ask(arena.mastersDns().get(0), arena.writeName(), "A"))
+                            .as("the first answer")
+                            .containsExactly(primary);
+                    return;
+                } catch (IOException notReady) {
+                    if (System.nanoTime() - deadline >= 0) {
+                        throw notReady;
+                    }
+                    Thread.sleep(20);
+                }
+            }
+        }
+    }
+
+    private static void backUpAndSwitch(Arena arena, Path work) throws Exception {
+        arena.api().awaitWhole(Arena.GROUP, MEMBERS, LIMIT);
         arena.master("m1").freeze();
-        copy(log, backup);
+        copy(raftLog(work), work.resolve("backup"));
         arena.master("m1").thaw();
         hactl(arena, "switchover", Arena.GROUP);
-        arena.makeWhole(LIMIT);
+        arena.api().awaitWhole(Arena.GROUP, MEMBERS, LIMIT);
+    }
+
+    private static void restore(Arena arena, Path work) throws Exception {
+        arena.master("m1").kill9();
+        arena.master("m1").awaitEnd(LIMIT);
+        Arena.deleteWorkDirectory(raftLog(work));
+        copy(work.resolve("backup"), raftLog(work));
+        arena.master("m1").start();
+    }
+
+    private static Path raftLog(Path work) {
+        return work.resolve("m1").resolve("raft");
+    }
+
+    private static void restoreAndEmpty(Arena arena, Path work) throws Exception {
+        backUpAndSwitch(arena, work);
         SqlServer primary = arena.awaitSteady(LIMIT);
         long lostEpoch = awaitServed(arena, 1).epoch();
 
         WriteLoad load =
                 WriteLoad.start(arena.byName(), WriteLoad.Behaviour.of(2, 50).on(arena.clients()));
         try (load) {
-            arena.master("m1").kill9();
-            arena.master("m1").awaitEnd(LIMIT);
-            Arena.deleteWorkDirectory(log);
-            copy(backup, log);
-            arena.master("m1").start();
+            restore(arena, work);
             assertThat(awaitServed(arena, lostEpoch).primary()).isEqualTo(primary.name());
             load.awaitAcknowledged(load.history().ids().size() + 50, LIMIT);
         }
@@ -60,7 +101,7 @@ class RestoredMastersIT {
                 recovered.members().stream().map(MemberView::name).toList();
         arena.master("m1").kill9();
         arena.master("m1").awaitEnd(LIMIT);
-        Arena.deleteWorkDirectory(log);
+        Arena.deleteWorkDirectory(raftLog(work));
         for (String member : members) {
             arena.agent(member).kill9();
             arena.agent(member).awaitEnd(LIMIT);

@@ -422,6 +422,19 @@ public final class Arbiter {
         return problems;
     }
 
+    /**
+     * True while a master that has just started should not publish its state, because its log may have been restored. Agents get one lease
+     * to report. If one knows more than the log, the leader gets four leases to catch up, twice what that normally takes. The waits
+     * are bounded so that one group cannot withhold the records of all others.
+     *
+     * @param waitedNanos the time since this master first had all committed entries
+     */
+    public boolean awaitsAgents(long waitedNanos) {
+        long leaseNanos = Limits.nanos(limits.leaseMillis());
+        return memories.all().stream()
+                .anyMatch(memory -> memory.logInDoubt() && waitedNanos < (memory.logOutdated() ? 4 : 1) * leaseNanos);
+    }
+
     /** Every group that the log names or an agent has reported. */
     public SortedSet<String> groups() {
         return memories.names(state);

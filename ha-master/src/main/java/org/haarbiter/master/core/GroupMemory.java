@@ -260,6 +260,11 @@ final class GroupMemory {
         return epochs.blocks(adopted);
     }
 
+    /** True if an agent has reported a decision that the log lacks. */
+    boolean logOutdated() {
+        return adopted != null && !epochs.unknownTo(adopted).isEmpty();
+    }
+
     /** Forgets the members' reports, after they made a rule fail. A report counts again only once its member has repeated it. */
     void forgetHeard() {
         attention.news();

@@ -237,7 +237,12 @@ public final class MasterNode implements AutoCloseable {
         OwnZone own = names == null ? null : names.own();
         this.ownDns = own == null || wantedNames == null
                 ? null
-                : new OwnServer(own, wantedNames, this::everythingApplied, this::stateAge);
+                : new OwnServer(
+                        own,
+                        wantedNames,
+                        this::everythingApplied,
+                        waited -> loop.ask(arbiter -> arbiter.awaitsAgents(waited)),
+                        this::stateAge);
         if (ownDns != null) {
             registry.register(new DnsServerCollector(ownDns.server()));
         }

@@ -6,12 +6,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.haarbiter.dns.server.AuthoritativeServer;
 import org.haarbiter.dns.server.ServeOutcome;
 import org.haarbiter.dns.server.StateAge;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.RecordsByHand;
+import org.haarbiter.time.Ticker;
 import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -19,7 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * This master's own DNS server: it answers from what this master has applied, whether or not there is a leader. After a start it
- * answers SERVFAIL until this master has all that a quorum had committed by then, so that it never says less than it said before.
+ * answers SERVFAIL until this master has all that a quorum had committed by then, and the agents have confirmed that the log is current.
+ * Otherwise it could replace newer records in caches and secondaries with old ones.
  */
 public final class OwnServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OwnServer.class);
@@ -28,6 +31,7 @@ public final class OwnServer implements AutoCloseable {
     private final AuthoritativeServer server;
     private final ZoneOfState zone;
     private final Supplier<CompletableFuture<Void>> catchUp;
+    private final LongFunction<CompletableFuture<Boolean>> awaitsAgents;
     private final ScheduledExecutorService retries = Executors.newSingleThreadScheduledExecutor(task -> {
         Thread thread = new Thread(task, "dns-catch-up");
         thread.setDaemon(true);
@@ -40,17 +44,20 @@ public final class OwnServer implements AutoCloseable {
      * Answers nothing yet.
      *
      * @param catchUp completes once {@link #applied} was called with all that was committed before; fails if no quorum can be asked
+     * @param awaitsAgents see {@link org.haarbiter.master.core.Arbiter#awaitsAgents}
      * @param age gives the age of this master's state to clients that ask for it; called on any thread
      */
     public OwnServer(
             OwnZone settings,
             WantedNamesOfGroup wanted,
             Supplier<CompletableFuture<Void>> catchUp,
+            LongFunction<CompletableFuture<Boolean>> awaitsAgents,
             Supplier<StateAge> age) {
         this.server = new AuthoritativeServer(settings.server(), age);
         this.zone = new ZoneOfState(settings.zone(), settings.nameServers(), wanted, settings.sitesByRegion());
         this.problems = zone.problems();
         this.catchUp = catchUp;
+        this.awaitsAgents = awaitsAgents;
         server.serve(zone.of(ClusterState.empty()));
         server.notCaughtUp("this master was started and hasn't yet what the others have committed");
     }
@@ -64,12 +71,30 @@ public final class OwnServer implements AutoCloseable {
     private void askToCatchUp() {
         catchUp.get().whenComplete((nothing, failure) -> {
             if (failure == null) {
-                server.caughtUp();
-                LOG.info("dns server: caught up, and answers from serial {}", server.serials());
-            } else if (!retries.isShutdown()) {
-                retries.schedule(this::askToCatchUp, RETRY_MILLIS, TimeUnit.MILLISECONDS);
+                server.notCaughtUp(
+                        "this master has started, and waits for the agents to confirm that its log is current");
+                awaitAgents(Ticker.SYSTEM.nanos());
+            } else {
+                retry(this::askToCatchUp);
             }
         });
+    }
+
+    private void awaitAgents(long sinceNanos) {
+        awaitsAgents.apply(Ticker.SYSTEM.nanos() - sinceNanos).whenComplete((waits, failure) -> {
+            if (failure == null && !waits) {
+                server.caughtUp();
+                LOG.info("dns server: caught up, and answers from serial {}", server.serials());
+            } else {
+                retry(() -> awaitAgents(sinceNanos));
+            }
+        });
+    }
+
+    private void retry(Runnable attempt) {
+        if (!retries.isShutdown()) {
+            retries.schedule(attempt, RETRY_MILLIS, TimeUnit.MILLISECONDS);
+        }
     }
 
     /** Serves the state that this master has applied. Called on one thread, in the order of the log. */
