@@ -636,6 +636,11 @@ final class Truth {
     @Nullable
     String holdsEverything(SimGroup group) {
         Known about = known(group.name);
+        // A restore may erase the only copy of a write that was acknowledged before the group became lossless.
+        if (about.erased.stream()
+                .anyMatch(erased -> group.servers.stream().noneMatch(server -> server.holds(erased)))) {
+            return null;
+        }
         for (SimServer server : group.servers) {
             if (group.lossless()
                     && (group.kind == PositionKind.MYSQL_GTID || othersKnow(group, server))
