@@ -85,7 +85,7 @@ YAML
     "$scripts/ha-master" --config "$work/m$i/ha-master.yaml" >"$work/m$i/log" 2>&1 &
     masters+=($!)
   done
-  await 'leading in term' "$work"/m[123]/log && await 'is up' "$work/m1/log" && ask $((port + 2))
+  await 'leading in term' "$work"/m{1,2,3}/log && await 'is up' "$work/m1/log" && ask $((port + 2))
 }
 
 # ask PORT: what the admin API needs is archived as well.
