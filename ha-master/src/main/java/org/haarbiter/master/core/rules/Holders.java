@@ -27,7 +27,33 @@ final class Holders {
             return complete + " of the " + group.sealsNeeded()
                     + " followers that are needed are sealed with a whole history";
         }
-        return UnmanagedAcksRule.gapInProof(view);
+        String ahead = outOfSyncAndAhead(view, sealed);
+        return ahead != null
+                ? ahead + " is out of sync, but may have acknowledged writes that no sealed replica has"
+                : UnmanagedAcksRule.gapInProof(view);
+    }
+
+    /**
+     * A member that does not count as a replica, yet has more of the primary's own writes than every sealed replica; null if there is
+     * none. It may have replicated under an outdated goal, for too short a time to be noticed by {@link UnmanagedAcksRule}.
+     */
+    private static @Nullable String outOfSyncAndAhead(View view, List<Heard> sealed) {
+        Group group = view.adopted();
+        if (!group.history().lineage().known()) {
+            return null;
+        }
+        for (Member member : group.members().values()) {
+            Heard heard = view.heardOf(member.name());
+            if (heard == null || member.standing() != Standing.AWAY || member.donor() != null) {
+                continue;
+            }
+            Position writes = group.acknowledged(heard.received());
+            if (!group.positionKind().parse(group.floor()).covers(writes)
+                    && sealed.stream().noneMatch(replica -> replica.received().covers(writes))) {
+                return member.name();
+            }
+        }
+        return null;
     }
 
     static long complete(View view, List<Heard> sealed) {
@@ -229,13 +255,14 @@ final class Holders {
     }
 
     /**
-     * The followers that hold every write that can have been acknowledged, for histories that have parted. An old primary may hold
+     * The replicas, and other members without errant transactions, that hold every write that can have been acknowledged, for histories that have parted. An old primary may hold
      * unacknowledged commits, beside what its successor wrote.
      */
     private static List<Heard> holdingWhatWasAcknowledged(View view, List<Heard> all) {
         Group group = view.adopted();
         return all.stream()
-                .filter(heard -> group.member(heard.sighting().member()).standing() == Standing.FOLLOWING)
+                .filter(heard -> group.member(heard.sighting().member()).standing() == Standing.FOLLOWING
+                        || group.acknowledged(heard.received()).covers(heard.received()))
                 .filter(heard ->
                         all.stream().allMatch(other -> heard.received().covers(group.acknowledged(other.received()))))
                 .toList();
