@@ -102,11 +102,10 @@ final class RestoreFaults {
         world.truth.restored(
                 server,
                 erased,
-                primaryFails
-                        ? List.of()
-                        : erased.stream()
-                                .filter(t -> !reportedEverywhere(primary, server, t))
-                                .toList());
+                erased.stream()
+                        .filter(t -> !reportedEverywhere(primary, server, t))
+                        .toList(),
+                primaryFails);
         boolean restartAll = chance.percent(50);
         for (SimMaster master : world.masters) {
             // A master that last heard of the server before the snapshot cannot detect the restore: see

@@ -95,6 +95,12 @@ final class Truth {
         /** Those of {@link #erased} that the masters had not heard of. The guarantee does not cover them. */
         final TreeSet<Long> unreported = new TreeSet<>();
 
+        /**
+         * By restored replica, its erased transactions that the failed primary had not reported. They become {@link #unreported} once the
+         * replica receives again: it may then catch up with the primary's last report, and still lack them.
+         */
+        final TreeMap<String, List<Long>> unreportedAfterCatchUp = new TreeMap<>();
+
         /** True if, since a primary last opened, a candidate was chosen because all members were back and none had more. */
         boolean comparedAll;
 
@@ -428,10 +434,15 @@ final class Truth {
         }
     }
 
-    /** Records the transactions that a restore takes from a server, and those of them that no master can miss. */
-    void restored(SimServer server, List<Long> erased, List<Long> unreported) {
-        known(server.group.name).erased.addAll(erased);
-        known(server.group.name).unreported.addAll(unreported);
+    /** Records the transactions that a restore takes from a server, and those of them that the primary had not reported to every master. */
+    void restored(SimServer server, List<Long> erased, List<Long> unreported, boolean primaryFails) {
+        Known about = known(server.group.name);
+        about.erased.addAll(erased);
+        if (!primaryFails) {
+            about.unreported.addAll(unreported);
+        } else if (!server.writable) {
+            about.unreportedAfterCatchUp.put(server.name, unreported);
+        }
     }
 
     /**
@@ -648,6 +659,7 @@ final class Truth {
                     && !server.rebuilding
                     && !server.brokenApplier
                     && about.acknowledged.stream().allMatch(server::holds)
+                    && coversFloor(group, server)
                     && !wroteForAllAnybodyKnows(group, server)
                     // What one has that can't apply it may have been promised, for all that anybody knows.
                     && group.servers.stream()
@@ -665,12 +677,17 @@ final class Truth {
         return primary.beyond(server) != 0 && primary.promisedBeyond(server) == 0;
     }
 
+    /** False if the server lacks something that an earlier candidate had. The masters cannot know that it was never acknowledged. */
+    private boolean coversFloor(SimGroup group, SimServer server) {
+        Group known = newest().group(group.name);
+        return known == null || group.kind.parse(server.look().received()).covers(group.kind.parse(known.floor()));
+    }
+
     private boolean othersKnow(SimGroup group, SimServer server) {
         Group known = newest().group(group.name);
         return group.kind == PositionKind.MARIADB_GTID
                 && known != null
                 && known.acknowledgers() > 0
-                && group.kind.parse(server.look().received()).covers(group.kind.parse(known.floor()))
                 && known.followers().size() == group.servers.size() - 1
                 && !(known.phase() instanceof Phase.Sealing sealing && sealing.target() != null)
                 && known.followers().stream()
@@ -681,6 +698,7 @@ final class Truth {
     /** Checks a replica that has begun to receive from a source. */
     void follows(SimServer replica, SimServer source) {
         Known about = known(replica.group.name);
+        about.unreported.addAll(about.unreportedAfterCatchUp.getOrDefault(replica.name, List.of()));
         if (about.openedEpoch == 0 || about.newestOpened != source || about.diverged) {
             return;
         }
