@@ -654,7 +654,7 @@ final class Truth {
         }
         for (SimServer server : group.servers) {
             if (group.lossless()
-                    && (group.kind == PositionKind.MYSQL_GTID || othersKnow(group, server))
+                    && (group.kind == PositionKind.MYSQL_GTID || othersKnow(group))
                     && server.answers()
                     && !server.rebuilding
                     && !server.brokenApplier
@@ -683,7 +683,7 @@ final class Truth {
         return known == null || group.kind.parse(server.look().received()).covers(group.kind.parse(known.floor()));
     }
 
-    private boolean othersKnow(SimGroup group, SimServer server) {
+    private boolean othersKnow(SimGroup group) {
         Group known = newest().group(group.name);
         return group.kind == PositionKind.MARIADB_GTID
                 && known != null
