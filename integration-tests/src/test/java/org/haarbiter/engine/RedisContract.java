@@ -727,7 +727,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
             assertThat(root.failover()).isEqualTo("OK");
             Map<String, Object> before = completeState(root);
 
-            Seat<RedisServer> watching = seat(server, Account.AGENT.password());
+            Seat<RedisServer> watching = new Seat<>(server, engine(server, Account.AGENT.password()), clients());
             seats.add(watching);
             setup(watching);
             assertThat(watching.engine.unreachable(server.address(), Seat.LIMIT))
