@@ -147,6 +147,11 @@ class MariadbEngineIT extends SqlContract {
                 return seen.state() == ServerState.RUNNING;
             });
             assertThat(running.instance()).contains("/" + pid + "/");
+            // The agent opens its last session to read the configuration. One that is still queued at the exit would
+            // start the server.
+            seat.await(
+                    "the configuration",
+                    seen -> !seen.fitness().setup().settings().isEmpty());
             switch (end) {
                 case "crash" -> process.destroyForcibly();
                 case "kill" -> seat.engine.kill();
