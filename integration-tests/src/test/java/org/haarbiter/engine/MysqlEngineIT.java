@@ -13,6 +13,7 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.Following;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Promotion;
@@ -69,12 +70,14 @@ class MysqlEngineIT extends SqlContract {
     }
 
     @Test
-    void sealDoesNotWaitForAConnectionAttempt() throws Exception {
+    void sealAndRepointingDoNotWaitForAConnectionAttempt() throws Exception {
         Privileges.assumeRoot("reset the server's connections");
         seats(1);
         Seat<SqlServer> replica = seats.get(0);
         replica.server.asRoot("SET GLOBAL replica_net_timeout=3600");
-        try (ServerSocket silentSource = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+        try (ServerSocket silentSource = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                ServerSocket nextSource = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            nextSource.setSoTimeout((int) Seat.LIMIT.toMillis());
             silentSource.setSoTimeout((int) Seat.LIMIT.toMillis());
             replica.server.asRoot(
                     "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_USER='repl', SOURCE_PORT="
@@ -82,6 +85,12 @@ class MysqlEngineIT extends SqlContract {
                     "START REPLICA");
             try (Socket attempt = silentSource.accept()) {
                 replica.await("the source", seen -> seen.source() != null);
+                Endpoint next = new Endpoint("127.0.0.1", nextSource.getLocalPort());
+                replica.engine.follow(new Following(next, true), Seat.LIMIT);
+                assertThatThrownBy(attempt.getInputStream()::read).hasMessageContaining("reset");
+            }
+            try (Socket attempt = nextSource.accept()) {
+                replica.await("the next source", seen -> String.valueOf(seen.source()).endsWith(":" + nextSource.getLocalPort()));
                 replica.engine.seal(Seat.LIMIT);
                 assertThatThrownBy(attempt.getInputStream()::read).hasMessageContaining("reset");
             }

@@ -648,7 +648,16 @@ public final class MysqlEngine extends SqlEngine {
         String flag = semiSync.replica() && now.semiSync().acknowledging() != following.acknowledges()
                 ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (following.acknowledges() ? 1 : 0) + ";"
                 : "";
-        if (following.source().equals(now.source()) && triesEachSecond(aim, deadline)) {
+        boolean configured = following.source().equals(now.source()) && triesEachSecond(aim, deadline);
+        if (now.input() == Replication.Input.TRYING && !(configured && flag.isEmpty())) {
+            // A request of its own: in a longer one, the reset could hit the connection to the new source.
+            try {
+                cutInput(CUT_INPUT, deadline);
+            } catch (SqlProblem e) {
+                throw failed(aim, e);
+            }
+        }
+        if (configured) {
             String start = flag.isEmpty()
                     ? now.input() == Replication.Input.STOPPED || !now.applier() ? START + ";" : ""
                     : flag + CUT_INPUT + ";" + START + ";";
