@@ -176,7 +176,7 @@ final class ArbiterOfOne implements AdminBackend, AutoCloseable {
                                     follows ? 10 : -1),
                             new Sighting.Epochs(term, 0, sealedEpoch, fencedEpoch, openEpoch),
                             new Acknowledgements(writable ? replicas : 0, acknowledgersRequired, 0),
-                            new Sighting.Contents(true, false, ""),
+                            new Sighting.Contents(true, false, "", false),
                             100,
                             new Peering(new Endpoint("127.0.0.1", 7401), list, epoch, false, -1, EpochStamp.NONE),
                             guard,

@@ -97,12 +97,7 @@ public record Sighting(
      * @param unconfirmedStart this server process has neither caught up with a primary nor been promoted, so it may have started from a
      *     restored copy. Its agent cannot tell, because the agent's state may be part of that copy
      */
-    public record Contents(boolean historyComplete, boolean rebuilding, String surplus, boolean unconfirmedStart) {
-        /** The contents of a server whose start is confirmed. */
-        public Contents(boolean historyComplete, boolean rebuilding, String surplus) {
-            this(historyComplete, rebuilding, surplus, false);
-        }
-    }
+    public record Contents(boolean historyComplete, boolean rebuilding, String surplus, boolean unconfirmedStart) {}
 
     /** See {@link Speaker#group}. */
     public String group() {

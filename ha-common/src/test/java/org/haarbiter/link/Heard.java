@@ -105,7 +105,7 @@ final class Heard implements LinkServerListener, LinkClientListener {
                         new ReplicationStatus(null, false, false, "", "", -1, -1),
                         new Sighting.Epochs(1, 1, 0, 0, 1),
                         new Acknowledgements(-1, 0, -1),
-                        new Sighting.Contents(true, false, ""),
+                        new Sighting.Contents(true, false, "", false),
                         100,
                         Peering.NONE,
                         Guard.NONE,

@@ -74,7 +74,7 @@ class LinkCodecTest {
                                 List.of(
                                         new ReplicaConnections.Connection("", "10.0.0.9"),
                                         new ReplicaConnections.Connection("2", "db2:3306")))),
-                new Sighting.Contents(false, false, ""),
+                new Sighting.Contents(false, false, "", false),
                 0,
                 Peering.NONE,
                 Guard.NONE,

@@ -228,7 +228,7 @@ final class PretendedMember implements LinkClientListener {
                         open || role == Role.OBSERVE ? 0 : epoch,
                         open ? epoch : 0),
                 new Acknowledgements(writable ? replicas - data.lost.size() : 0, acknowledgers, 0),
-                new Sighting.Contents(true, false, ""),
+                new Sighting.Contents(true, false, "", false),
                 100,
                 new Peering(new Endpoint(speaker.address().host(), 7401), peers, epoch, false, -1, stamp),
                 new Guard(Guard.Kind.ALWAYS, 500),

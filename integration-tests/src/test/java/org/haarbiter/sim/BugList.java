@@ -291,7 +291,7 @@ final class BugList {
             bug(
                     "the floor is ignored",
                     master("rules/Choice"),
-                    "c.received().covers(group.positionKind().parse(group.floor())))",
+                    "c.received().covers(group.floorPosition()))",
                     "c.received().covers(c.received()))",
                     12_000),
             bug(

@@ -191,7 +191,7 @@ public final class Rehearsal {
                                 new Sighting.Epochs(
                                         1, state.group(GROUP) == null ? 0 : 1, sealedEpoch, fencedEpoch, openEpoch),
                                 new Acknowledgements(2, 1, 0),
-                                new Sighting.Contents(true, false, ""),
+                                new Sighting.Contents(true, false, "", false),
                                 100,
                                 Peering.NONE,
                                 Guard.NONE,

@@ -59,7 +59,7 @@ class AnsweringTest {
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new Sighting.Epochs(0, 0, 0, 0, 0),
                 new Acknowledgements(-1, 0, -1),
-                new Sighting.Contents(true, false, ""),
+                new Sighting.Contents(true, false, "", false),
                 100,
                 Peering.NONE,
                 Guard.NONE,

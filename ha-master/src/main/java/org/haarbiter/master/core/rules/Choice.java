@@ -174,7 +174,7 @@ public final class Choice {
         List<Heard> whole = gap != null
                 ? List.of()
                 : candidates.stream()
-                        .filter(c -> c.received().covers(group.positionKind().parse(group.floor())))
+                        .filter(c -> c.received().covers(group.floorPosition()))
                         .toList();
         if (!whole.isEmpty()) {
             Heard best = Preference.best(view, whole);

@@ -48,7 +48,7 @@ final class Holders {
                 continue;
             }
             Position writes = group.acknowledged(heard.received());
-            if (!group.positionKind().parse(group.floor()).covers(writes)
+            if (!group.floorPosition().covers(writes)
                     && sealed.stream().noneMatch(replica -> replica.received().covers(writes))) {
                 return member.name();
             }
@@ -174,7 +174,7 @@ final class Holders {
                         && (trustsOwnHistory(view, from)
                                 || (group.losslessByAcknowledgements() && gapInProof(view, sealed) == null))
                         && coversAll(view, from.received(), sealed)
-                        && from.received().covers(group.positionKind().parse(group.floor()))
+                        && from.received().covers(group.floorPosition())
                 ? from
                 : null;
     }
@@ -200,7 +200,7 @@ final class Holders {
                     || !(heard.sighting().historyComplete() || positionsTell)
                     || !Candidacy.mayBeAgain(view, heard, sealing)
                     || !coversAll(view, heard.received(), sealed)
-                    || !heard.received().covers(group.positionKind().parse(group.floor()))) {
+                    || !heard.received().covers(group.floorPosition())) {
                 continue;
             }
             boolean wroteLast = member.name().equals(group.history().lineage().opened());
@@ -249,7 +249,7 @@ final class Holders {
                 .stream()
                         .filter(heard -> Candidacy.mayBe(view, heard, sealing)
                                 && coversLostWrites(group, heard.received(), all)
-                                && heard.received().covers(group.positionKind().parse(group.floor())))
+                                && heard.received().covers(group.floorPosition()))
                         .toList();
         return newest.isEmpty() ? null : Preference.best(view, newest);
     }
@@ -301,7 +301,7 @@ final class Holders {
      */
     static List<Heard> ofPresentHistory(View view, List<Heard> sealed) {
         Group group = view.adopted();
-        Position floor = group.positionKind().parse(group.floor());
+        Position floor = group.floorPosition();
         Position newest = view.said().history().newest();
         List<Heard> present = sealed.stream()
                 .filter(h -> share(floor, h.received()) || (newest != null && share(newest, h.received())))

@@ -56,12 +56,13 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
     /** Judges an adopted group. Same view, same answer. */
     public static Readiness of(View view) {
         Group group = view.adopted();
+        boolean isolated = IsolatedPrimaryRule.isolated(view);
         // A replica is not at fault for receiving nothing from an isolated primary.
-        boolean open = PlannedSwitch.primaryIsWell(view, group) && !IsolatedPrimaryRule.isolated(view);
+        boolean open = PlannedSwitch.primaryIsWell(view, group) && !isolated;
         List<String> candidates = new ArrayList<>();
         List<String> unfit = new ArrayList<>();
         for (Member follower : group.followers()) {
-            String reason = reason(view, follower, open);
+            String reason = reason(view, follower, open, isolated);
             if (reason == null) {
                 candidates.add(follower.name());
             } else {
@@ -150,7 +151,7 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
     }
 
     /** Why a replica is not eligible, including its name; null if it is. */
-    private static @Nullable String reason(View view, Member follower, boolean open) {
+    private static @Nullable String reason(View view, Member follower, boolean open, boolean isolated) {
         String name = follower.name();
         Heard heard = view.heardOf(name);
         if (heard == null || !view.in(ServerState.RUNNING, name)) {
@@ -166,9 +167,8 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
                     : name + ": it receives nothing from " + view.adopted().primary();
         }
         Group group = view.adopted();
-        if (!open
-                && IsolatedPrimaryRule.isolated(view)
-                && !heard.received().covers(group.positionKind().parse(group.floor()))) {
+        if (isolated
+                && !heard.received().covers(group.floorPosition())) {
             return name + ": it is missing transactions that " + group.primary() + " had when it became the primary";
         }
         return group.durability() == Durability.BOUNDED ? view.beyondBound(heard) : null;

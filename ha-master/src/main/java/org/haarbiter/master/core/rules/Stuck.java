@@ -57,14 +57,14 @@ final class Stuck {
         Group group = view.adopted();
         return sealing.trigger() == Trigger.CANDIDATE_LOST
                 && heard.sighting().member().equals(group.primary())
-                && !heard.applied().covers(group.positionKind().parse(group.floor()))
+                && !heard.applied().covers(group.floorPosition())
                 && readyToOpen(view, heard) != null;
     }
 
     /** Another member that has applied all that a primary must have; null for nobody. */
     private static @Nullable String readyToOpen(View view, Heard candidate) {
         Group group = view.adopted();
-        Position floor = group.positionKind().parse(group.floor());
+        Position floor = group.floorPosition();
         for (Member member : group.members().values()) {
             Heard heard = view.heardOf(member.name());
             if (heard != null

@@ -143,6 +143,11 @@ public record Group(
         return reign.floor();
     }
 
+    /** {@link #floor}, parsed. */
+    public Position floorPosition() {
+        return positionKind.parse(reign.floor());
+    }
+
     /** See {@link Reign#peers}. */
     public SortedSet<String> peers() {
         return reign.peers();
@@ -486,7 +491,7 @@ public record Group(
     /** The part of a member's history that can have been promised to clients. */
     public Position promised(Position held) {
         return history.lineage().known()
-                ? held.promisedBy(history.lineage().writers(), positionKind.parse(reign.floor()))
+                ? held.promisedBy(history.lineage().writers(), floorPosition())
                 : held;
     }
 
@@ -497,7 +502,7 @@ public record Group(
      */
     public Position acknowledged(Position held) {
         return history.lineage().known()
-                ? held.promisedBy(history.lineage().newestWriter(), positionKind.parse(reign.floor()))
+                ? held.promisedBy(history.lineage().newestWriter(), floorPosition())
                 : held;
     }
 
