@@ -260,7 +260,7 @@ final class AdminClient {
                                         ? error.sentence()
                                         : "the leader " + error.leader()
                                                 + (answered.contains(endpoint(error.leader()))
-                                                        ? " responds, but does not lead yet or any more"
+                                                        ? " responds, but is not acting as the leader"
                                                         : " can't be reached"))
                                 + (failures.isEmpty() ? "" : "; " + String.join("; ", failures)),
                         leaderless.body());

@@ -929,7 +929,7 @@ class HactlTest {
     void aLeaderThatRespondsIsNotCalledUnreachable() throws IOException {
         arbiter.leads = false;
         arbiter.leaderElsewhere = Endpoint.parse(arbiter.address().toString());
-        assertThat(hactl("status").err()).contains("responds, but does not lead yet");
+        assertThat(hactl("status").err()).contains("responds, but is not acting as the leader");
 
         arbiter.leaderElsewhere = Endpoint.parse("127.0.0.1:" + freePort());
         assertThat(hactl("status").err()).contains("can't be reached");

@@ -51,7 +51,14 @@ final class DisasterRecovery {
             throw new IOException("The backup " + file + " is of cluster " + backup.cluster() + ", but cluster-id is "
                     + settings.clusterId() + ".");
         }
-        ClusterState state = codec.state(backup.verifiedState());
+        ClusterState state;
+        try {
+            state = codec.state(backup.verifiedState());
+        } catch (IOException e) {
+            throw new IOException(
+                    "The backup " + file + " holds a state that this build cannot read. Restore it with the build that wrote it.",
+                    e);
+        }
         out.println("The backup " + file + " is intact: " + backup.summary() + ".");
         if (checkOnly) {
             return;
