@@ -13,8 +13,8 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.haarbiter.agent.engine.Following;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.Following;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.Promotion;
 import org.haarbiter.agent.engine.mysql.MysqlEngine;
@@ -90,7 +90,9 @@ class MysqlEngineIT extends SqlContract {
                 assertThatThrownBy(attempt.getInputStream()::read).hasMessageContaining("reset");
             }
             try (Socket attempt = nextSource.accept()) {
-                replica.await("the next source", seen -> String.valueOf(seen.source()).endsWith(":" + nextSource.getLocalPort()));
+                replica.await(
+                        "the next source",
+                        seen -> String.valueOf(seen.source()).endsWith(":" + nextSource.getLocalPort()));
                 replica.engine.seal(Seat.LIMIT);
                 assertThatThrownBy(attempt.getInputStream()::read).hasMessageContaining("reset");
             }

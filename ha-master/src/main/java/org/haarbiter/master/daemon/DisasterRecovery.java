@@ -56,7 +56,8 @@ final class DisasterRecovery {
             state = codec.state(backup.verifiedState());
         } catch (IOException e) {
             throw new IOException(
-                    "The backup " + file + " holds a state that this build cannot read. Restore it with the build that wrote it.",
+                    "The backup " + file
+                            + " holds a state that this build cannot read. Restore it with the build that wrote it.",
                     e);
         }
         out.println("The backup " + file + " is intact: " + backup.summary() + ".");

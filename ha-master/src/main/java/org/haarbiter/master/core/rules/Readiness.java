@@ -167,8 +167,7 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
                     : name + ": it receives nothing from " + view.adopted().primary();
         }
         Group group = view.adopted();
-        if (isolated
-                && !heard.received().covers(group.floorPosition())) {
+        if (isolated && !heard.received().covers(group.floorPosition())) {
             return name + ": it is missing transactions that " + group.primary() + " had when it became the primary";
         }
         return group.durability() == Durability.BOUNDED ? view.beyondBound(heard) : null;

@@ -490,9 +490,7 @@ public record Group(
 
     /** The part of a member's history that can have been promised to clients. */
     public Position promised(Position held) {
-        return history.lineage().known()
-                ? held.promisedBy(history.lineage().writers(), floorPosition())
-                : held;
+        return history.lineage().known() ? held.promisedBy(history.lineage().writers(), floorPosition()) : held;
     }
 
     /**
@@ -501,9 +499,7 @@ public record Group(
      * writes count beyond the floor.
      */
     public Position acknowledged(Position held) {
-        return history.lineage().known()
-                ? held.promisedBy(history.lineage().newestWriter(), floorPosition())
-                : held;
+        return history.lineage().known() ? held.promisedBy(history.lineage().newestWriter(), floorPosition()) : held;
     }
 
     Group withSwitches(Switches newSwitches) {
