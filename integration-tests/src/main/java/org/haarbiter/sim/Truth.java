@@ -2,9 +2,11 @@ package org.haarbiter.sim;
 
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.hearing.Heard;
@@ -88,6 +90,9 @@ final class Truth {
 
         /** The primary's report on which the leader based each proposal, in seeds with {@link OutsiderFaults}. */
         final IdentityHashMap<Entry, Heard> reports = new IdentityHashMap<>();
+
+        /** Every write that a client saw acknowledged, whether or not a guarantee covered it. */
+        final Set<Long> everAcknowledged = new HashSet<>();
 
         /** The transactions that restores have taken from a server. */
         final TreeSet<Long> erased = new TreeSet<>();
@@ -556,6 +561,7 @@ final class Truth {
         world.writes++;
         SimGroup group = server.group;
         Known about = known(group.name);
+        about.everAcknowledged.add(transaction);
         long epoch = about.writerEpochs.getOrDefault(server.name, 0L);
         SimServer opened = about.newestOpened;
         Group committed = newest().group(group.name);
@@ -649,6 +655,7 @@ final class Truth {
         Known about = known(group.name);
         // A restore may erase the only copy of a write that was acknowledged before the group became lossless.
         if (about.erased.stream()
+                .filter(about.everAcknowledged::contains)
                 .anyMatch(erased -> group.servers.stream().noneMatch(server -> server.holds(erased)))) {
             return null;
         }
