@@ -61,7 +61,11 @@ class DisasterRecoveryTest {
     void aBadBackupIsRejectedBeforeTheDataDirectoryIsTouched() throws IOException {
         String good = Files.readString(backup("test"));
         String version = "\"formatVersion\":";
+        Path otherBuild = directory.resolve("other-build.json");
+        BackupCodec.write(otherBuild, Backup.of("test", 7, 1, 0, new byte[] {'{', '}'}));
         Map<String, String> messages = Map.of(
+                Files.readString(otherBuild),
+                "a state that this build cannot read",
                 "",
                 "has no format version",
                 good.substring(0, good.length() / 2),
